@@ -23,12 +23,11 @@ export class Grants {
       const refusal = refusals.get(demand);
       this.bytes.add(namespace, bytes);
       if (kind === "DNSEndpoint") this.#namespacesWithEndpoints.add(namespace);
-      if (refusal !== undefined)
+      if (refusal !== undefined) {
         this.#leastWantedBytes = Math.min(this.#leastWantedBytes, wantedBytesOf(demand, refusal));
-      // `allocate` charges a namespace even for what the total has no room for.
-      if (refusal !== undefined)
+        // `allocate` charges a namespace even for what the total has no room for.
         this.bytes.add(refusal.limit === "totalBytes" ? "" : namespace, refusal.grantedBytes - bytes);
-      else if (kind === "Gslb" && bytes > heldBytes) this.#unservedIn(namespace).push(demand);
+      } else if (kind === "Gslb" && bytes > heldBytes) this.#unservedIn(namespace).push(demand);
     }
     for (const gslbs of this.#unserved.values()) gslbs.sort(byAge);
   }

@@ -2,30 +2,33 @@ import { namespaceOf } from "../tasks/namespace-of.ts";
 
 export interface QueuedKey {
   readonly key: string;
-  /** The namespace that the key is charged to. */
-  readonly namespace: string;
+  readonly flow: string;
 }
 
-/** Object keys, taken round robin by namespace, and oldest first within a namespace. */
+/** A fair queue of object keys: round robin by flow, and oldest first within a flow. The default flow is the namespace. */
 export class UpdateQueue {
-  readonly #byNamespace = new Map<string, Set<string>>();
+  readonly #byFlow = new Map<string, Set<string>>();
 
   get isEmpty(): boolean {
-    return this.#byNamespace.size === 0;
+    return this.#byFlow.size === 0;
   }
 
-  /** A key can be queued for several namespaces. */
-  add(key: string, namespace: string = namespaceOf(key)): void {
-    this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
+  sizeOf(flow: string): number {
+    return this.#byFlow.get(flow)?.size ?? 0;
+  }
+
+  /** A key can be queued for several flows. */
+  add(key: string, flow: string = namespaceOf(key)): void {
+    this.#byFlow.set(flow, (this.#byFlow.get(flow) ?? new Set<string>()).add(key));
   }
 
   take(): QueuedKey | undefined {
-    for (const [namespace, keys] of this.#byNamespace)
+    for (const [flow, keys] of this.#byFlow)
       for (const key of keys) {
         keys.delete(key);
-        this.#byNamespace.delete(namespace);
-        if (keys.size > 0) this.#byNamespace.set(namespace, keys);
-        return { key, namespace };
+        this.#byFlow.delete(flow);
+        if (keys.size > 0) this.#byFlow.set(flow, keys);
+        return { key, flow };
       }
     return undefined;
   }

@@ -1,91 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { InformerHandler } from "@meridian/controller";
-import { notFound, type KubeObject } from "@meridian/kube";
+import { type KubeObject } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
 import { GslbAdmission } from "../budget/gslb-admission.ts";
 import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
-import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { recordDecisions } from "../decide/record-decisions.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { sliceStepsMax } from "../tasks/sliced-work.ts";
-import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
-import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
+import type { GslbController } from "./gslb-controller.ts";
 import { watchCluster } from "./triggers.ts";
-
-const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => object;
-
-/** A controller with one Gslb and no peers. */
-function controllerFixture(
-  runtime: Runtime,
-  parts: {
-    readonly cached: (key: string) => Gslb;
-    readonly updateStatus: GslbControllerOptions["client"]["updateStatus"];
-    readonly onPlan: () => void;
-    readonly onDecide?: (host: string) => void;
-    readonly onEvent?: (reason: string) => void;
-    readonly onRead?: (key: string) => void;
-    readonly onRemoveHost?: () => void;
-    readonly admission?: GslbAdmission;
-  },
-): GslbController {
-  const cache: GslbControllerOptions["cache"] & SnapshotSources["cache"] = {
-    gslbs: { lister: { get: parts.cached, keys: () => [].values() } },
-    endpoints: { lister: { get: () => undefined } },
-    ingresses: { lister: { get: () => undefined } },
-    state: () => ({ is: "complete" }),
-    get: ({ kind }, key) => {
-      parts.onRead?.(key);
-      return (kind === "Ingress" ? embeddedIngress(parts.cached(key)) : undefined) as never;
-    },
-    matching: () => [],
-    slicesOf: () => [],
-    sliceSummaries: () => [],
-    exposedServices: () => [],
-    backend: () => ({ state: "healthy", readyEndpoints: 1 }),
-  };
-  const zones = () => ["cloud.example.com"];
-  return new GslbController(runtime, {
-    client: {
-      create: echo,
-      update: echo,
-      updateStatus: parts.updateStatus,
-      get: async (type, { name }) => {
-        throw notFound(type, name);
-      },
-    },
-    cache,
-    zones,
-    peers: { addHost() {}, removeHost: () => parts.onRemoveHost?.() },
-    admission: parts.admission,
-    events: { record: (_about, { reason }) => parts.onEvent?.(reason) },
-    snapshots: new SnapshotBuilder(runtime.clock, {
-      cache,
-      zones,
-      views: {
-        of: (host) => {
-          parts.onDecide?.(host);
-          return [];
-        },
-      },
-      addresses: {
-        forget() {},
-        reading: (_key, read) => {
-          parts.onPlan();
-          return read(() => ({ state: "pending" }));
-        },
-      },
-      geoTag: "eu",
-      geoTags: () => ["eu"],
-      exposedOverride: ["192.0.2.1"],
-      addressGraceSeconds: 300,
-    }),
-  });
-}
+import { controllerFixture, echo, gslbWith } from "../testdata/controller-fixture.ts";
 
 /** How often a Gslb with this many hosts is planned while 1,000 peer answers arrive in one second. */
 async function plansInASecond(hostCount: number): Promise<number> {
@@ -128,30 +57,12 @@ test("a Gslb with thousands of hosts is throttled", async () => {
   assert.equal(await plansInASecond(2520), 1);
 });
 
-const gslbOf = (key: string): Gslb => ({
-  apiVersion: "k8gb.io/v1beta1",
-  kind: "Gslb",
-  metadata: { namespace: key.split("/")[0]!, name: key.split("/")[1]!, uid: key },
-  spec: {
-    strategy: { type: "roundRobin" },
-    ingress: { rules: [{ host: hostOf(key), http: { paths: [] } }] },
-  },
-});
-const hostOf = (key: string): string => `${key.split("/")[1]}.cloud.example.com`;
-
 /** Returns a function that makes time pass during synchronous work. */
 function busyClock({ clock }: Runtime): (ms: number) => void {
   const monotonicMs = clock.monotonicMs.bind(clock);
   let busyMs = 0;
   clock.monotonicMs = () => monotonicMs() + busyMs;
   return (ms) => void (busyMs += ms);
-}
-
-function gslbWith(key: string, length: number): Gslb {
-  const [namespace = "", name = ""] = key.split("/");
-  const rules = Array.from({ length }, (_, at) => ({ host: `h${at}.${hostOf(key)}`, http: { paths: [] } }));
-  const spec = { strategy: { type: "roundRobin" }, ingress: { rules } };
-  return { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { namespace, name, uid: key }, spec };
 }
 
 test("a slow plan of dozens of hosts lets another namespace pass", async () => {
@@ -200,151 +111,6 @@ test("a namespace whose references are slow is planned after the start, and the 
   stop.abort();
   await simulation.complete(Promise.all(running));
 });
-
-/** The hosts in the order of their decisions, after a change in the fleet that outdates 61 Gslbs. */
-async function decidedInBurst(
-  onDecide?: (gslbs: GslbController, count: number) => void,
-): Promise<readonly string[]> {
-  const simulation = new Simulation({ seed: 1 });
-  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const keys = [...Array.from({ length: 60 }, (_, index) => `tenant/t${index}`), "demo/app"];
-  const stored = new Map(keys.map((key) => [key, gslbOf(key)]));
-  let isInBurst = false;
-  const decided: string[] = [];
-  const gslbs = controllerFixture(runtime, {
-    cached: (key) => stored.get(key)!,
-    updateStatus: echo,
-    onPlan() {},
-    onDecide: (host) => {
-      decided.push(host);
-      if (isInBurst) onDecide?.(gslbs, decided.length);
-    },
-  });
-  const stop = new AbortController();
-  const running = gslbs.run(stop.signal);
-  for (const key of keys) gslbs.controller.enqueue(key);
-  await simulation.complete(runtime.clock.sleep(100));
-  decided.length = 0;
-  isInBurst = true;
-  for (const key of keys) gslbs.enqueueHost(hostOf(key));
-  assert.equal(gslbs.isInBurst, true);
-  await simulation.complete(runtime.clock.sleep(100));
-  stop.abort();
-  await simulation.complete(running);
-  return decided;
-}
-
-test("namespaces take turns when a change in the fleet outdates many answers", async () => {
-  assert.deepEqual((await decidedInBurst()).slice(0, 3), ["tenant/t0", "demo/app", "tenant/t1"].map(hostOf));
-});
-
-test("a health change does not wait for another namespace's part of a burst", async () => {
-  const decided = await decidedInBurst((gslbs, count) => count === 10 && gslbs.enqueueUrgent("demo/app"));
-  assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
-});
-
-test("a change at a peer does not wait for another namespace's part of a burst either", async () => {
-  const decided = await decidedInBurst(
-    (gslbs, count) => count === 10 && gslbs.enqueueHost(hostOf("demo/app")),
-  );
-  assert.deepEqual(decided.slice(9, 12), ["tenant/t8", "tenant/t9", "demo/app"].map(hostOf));
-});
-
-const keyOf = (at: number) => `team${at}/app${at}`;
-
-/** The first six hosts that are planned, if `queued` namespaces each have a queued Gslb. */
-async function firstPlanned(
-  enqueue: (gslbs: GslbController) => void,
-  queued = 30,
-): Promise<readonly string[]> {
-  const simulation = new Simulation({ seed: 1 });
-  const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const decided: string[] = [];
-  const gslbs = controllerFixture(runtime, {
-    cached: gslbOf,
-    updateStatus: echo,
-    onPlan() {},
-    onDecide: (host) => void decided.push(host),
-  });
-  for (let at = 0; at < queued; at++) gslbs.controller.enqueue(keyOf(at));
-  enqueue(gslbs);
-  const stop = new AbortController();
-  const running = gslbs.run(stop.signal);
-  await simulation.complete(runtime.clock.sleep(100));
-  stop.abort();
-  await simulation.complete(running);
-  return decided.slice(0, 6);
-}
-
-test("health changes alternate with the other reconciles, however many namespaces are queued", async () => {
-  const planned = await firstPlanned((gslbs) => [29, 28].forEach((at) => gslbs.enqueueUrgent(keyOf(at))));
-  assert.deepEqual(planned, [0, 29, 1, 28, 2, 3].map(keyOf).map(hostOf));
-});
-
-test("a Service that affects every namespace takes only its own namespace's turns", async () => {
-  const planned = await firstPlanned((gslbs) => {
-    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant");
-    gslbs.enqueueUrgent(keyOf(29));
-  });
-  assert.deepEqual(planned, [0, 29, 1, 2, 3, 4].map(keyOf).map(hostOf));
-});
-
-test("a namespace's own Gslb does not wait behind the other readers of its Service", async () => {
-  const planned = await firstPlanned((gslbs) => {
-    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "team29");
-  });
-  assert.deepEqual(planned.slice(0, 2), [0, 29].map(keyOf).map(hostOf));
-});
-
-test("an edit does not wait for every namespace that reads another's Service", async () => {
-  const planned = await firstPlanned((gslbs) => {
-    for (let at = 0; at < 30; at++) gslbs.enqueueUrgent(keyOf(at), "tenant");
-    for (const at of [28, 29]) gslbs.controller.enqueue(keyOf(at));
-  }, 0);
-  assert.deepEqual(planned.slice(0, 4), [28, 0, 29, 1].map(keyOf).map(hostOf));
-});
-
-test("in a burst, a change to a shared proxy is reconciled within its namespace's share", async () => {
-  let before = new Set<unknown>();
-  let reconciled: string[] = [];
-  await decidedInBurst((gslbs, count) => {
-    if (count === 10) {
-      before = new Set(Array.from(gslbs.plans.values(), ({ plan }) => plan));
-      for (const key of [...gslbs.plans.keys()].reverse()) gslbs.enqueueUrgent(key, "proxy");
-    }
-    if (count === 17)
-      reconciled = [...gslbs.plans].flatMap(([key, { plan }]) => (before.has(plan) ? [] : key));
-  });
-  assert.deepEqual(reconciled.sort(), ["tenant/t57", "tenant/t58", "tenant/t59"]);
-});
-
-for (const isDeleted of [false, true])
-  test(`a moved host is never unowned, although its ${isDeleted ? "deleted" : "edited"} Gslb is promoted`, async () => {
-    const simulation = new Simulation({ seed: 1 });
-    const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-    const others = Array.from({ length: 30 }, (_, at) => keyOf(at));
-    const stored = new Map([...others, "demo/a", "demo/b"].map((key) => [key, gslbOf(key)]));
-    const owners = new Set<string | undefined>();
-    const gslbs = controllerFixture(runtime, {
-      cached: (key) => stored.get(key)!,
-      updateStatus: echo,
-      onPlan() {},
-      onDecide: () => void owners.add(gslbs.claims.holder(hostOf("demo/a"))),
-    });
-    const stop = new AbortController();
-    const running = gslbs.run(stop.signal);
-    gslbs.controller.enqueue("demo/a");
-    await simulation.complete(runtime.clock.sleep(100));
-    stored.set("demo/b", { ...gslbOf("demo/a"), metadata: gslbOf("demo/b").metadata });
-    stored.set("demo/a", { ...gslbOf("demo/c"), metadata: gslbOf("demo/a").metadata });
-    if (isDeleted) stored.delete("demo/a");
-    for (const key of [...others, "demo/b", "demo/a"]) gslbs.controller.enqueue(key);
-    gslbs.enqueueUrgent("demo/a");
-    await simulation.complete(runtime.clock.sleep(100));
-    stop.abort();
-    await simulation.complete(running);
-    assert.deepEqual([...owners], ["demo/a", "demo/b"]);
-  });
 
 /** `run` plans the 1,000 hosts of `tenant/large` in slices, and makes a change during the first host's. */
 function slicingFixture(large: Pick<Gslb, "status"> = {}) {

@@ -40,8 +40,8 @@ import { DecodedObjects } from "./decoded-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { HostReleases } from "./host-releases.ts";
-import { OutdatedAnswers } from "./outdated-answers.ts";
 import { PlanSlicing } from "./plan-slicing.ts";
+import { ReconcileOrder } from "./reconcile-order.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
 import { ResolutionSlots } from "./resolution-slots.ts";
@@ -133,7 +133,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #timers: KeyTimers;
   readonly #releases: HostReleases;
   readonly #slots = new ResolutionSlots();
-  readonly #outdated = new OutdatedAnswers();
+  readonly #order: ReconcileOrder;
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
   /** The Gslb whose hosts are being registered with the peers. It is planned next, so it need not be enqueued. */
@@ -167,12 +167,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#trackedHosts = new TrackedHosts(options.peers, this.claims);
     this.#scheduler = new ReconcileScheduler(runtime.clock, {
       isQueueEmpty,
-      enqueueAfter: (key, ms) => this.controller.enqueueAfter(key, ms),
+      enqueueAfter: (key, ms) => this.#order.enqueueAfter(key, ms),
       exists: (key) => this.#activeGslb(key) !== undefined,
       hostCount: (key) => {
         const count = this.#plans.get(key)?.plan.hosts.length ?? 0;
         return this.#slicing.isSliced(count) ? 0 : count;
       },
+      reconcileEarly: (key) => void this.#reconcileEarly(key),
       publish: (key) => this.emit("records", key),
     });
     this.controller = new Controller(runtime, {
@@ -182,7 +183,9 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       reconcile: (key) =>
         this.isInBurst ? this.#answerBurst().then(() => this.#schedule(key)) : this.#schedule(key),
     });
+    this.#order = new ReconcileOrder(runtime.clock, this.controller);
     this.#releases = new HostReleases({
+      order: this.#order,
       controller: this.controller,
       slices: this.slices,
       slicing: this.#slicing,
@@ -196,7 +199,10 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    signal.addEventListener("abort", () => this.#timers.stop());
+    signal.addEventListener("abort", () => {
+      this.#timers.stop();
+      this.#order.stop();
+    });
     await Promise.all([this, this.#writer, this.#ingresses].map(({ controller }) => controller.run(signal)));
   }
 
@@ -223,11 +229,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    * @param namespace that of the changed object. For fair queuing, the reconcile is charged to it.
    */
   enqueueUrgent(key: string, namespace: string = namespaceOf(key)): void {
-    this.#outdated.onHealthChange(key, namespace);
-    const isOwn = key.startsWith(`${namespace}/`);
-    // One Service can affect every namespace. Its readers are promoted like any failover, and otherwise wait for other work.
-    this.controller.enqueue(key, { priority: isOwn ? 0 : -1 });
-    if (isOwn) this.#scheduler.endPauseFor(key);
+    this.#order.enqueueUrgent(key, namespace);
+    if (namespace === namespaceOf(key)) this.#expedite(key);
+  }
+
+  /** Enqueues a Gslb whose spec or route has been edited. */
+  enqueueEdited(key: string): void {
+    this.#order.enqueueEdited(key);
+    this.#expedite(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */
@@ -255,7 +264,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   /** Whether many answers are outdated after a change in the fleet. */
   get isInBurst(): boolean {
-    return this.#outdated.isBurst;
+    return this.#order.outdated.isBurst;
   }
 
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
@@ -293,26 +302,44 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   #schedule(key: string): Promise<void> {
-    this.#outdated.delete(key);
-    const next = this.#outdated.nextToPromote(key);
-    if (next !== undefined && !this.#releases.isRequeued(next))
-      this.controller.enqueue(next, { priority: 1 });
+    this.#order.onTaken(key);
     return this.#scheduler.run(key, () => this.#reconcile(key));
   }
 
   #enqueueOutdated(key: string): void {
-    if (this.#plans.latest.has(key)) this.#outdated.onFleetChange(key);
+    // A peer's change is reported for each host.
+    if (this.#order.outdated.hasFleetChange(key)) return;
+    if (this.#plans.latest.has(key)) this.#order.outdated.onFleetChange(key);
     this.controller.enqueue(key);
+    this.#expedite(key);
+  }
+
+  /** Only for a small, served Gslb in a namespace with few changes. For others, the wait is short compared with their own work. */
+  #expedite(key: string): void {
+    if (this.#order.outdated.hasBacklog(namespaceOf(key))) return;
+    const hostCount = this.#plans.get(key)?.plan.hosts.length ?? 0;
+    if (hostCount > 0 && hostCount <= unslicedHostsMax) this.#scheduler.expedite(key);
+  }
+
+  /**
+   * Reconciles a Gslb that stays queued.
+   *
+   * @returns false if it gives up a host. It must then wait for the others, and can move behind them only once it is taken.
+   */
+  #reconcileEarly(key: string): boolean {
+    if (this.#order.isMovedToBack(key)) return false;
+    this.#reconcile(key);
+    return !this.#order.clearMovedToBack(key);
   }
 
   /** Serves new answers for all outdated Gslbs. Their reconciles stay queued, and add the statuses, events and logs. */
   #answerBurst(): Promise<void> {
-    return this.#outdated.answerAll((key, needsReconcile) =>
+    return this.#order.outdated.answerAll((key, needsReconcile) =>
       this.#scheduler.run(key, () => {
         const latest = this.#plans.get(key);
         // A deleted Gslb's own health depends on its peers.
         const needsPlan = needsReconcile || graceOf(latest?.gslb) !== undefined;
-        if (needsPlan && !this.#releases.isRequeued(key)) return this.#reconcile(key);
+        if (needsPlan && this.#reconcileEarly(key)) return;
         if (latest === undefined || this.#waitsForSlices(key)) return;
         const isSliced = this.#slicing.isSliced(latest.plan.hosts.length);
         const answer = this.#answer(key, latest);
@@ -335,6 +362,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   #reconcile(key: string): void {
     if (this.#waitsForSlices(key)) return;
+    this.#order.onPlanningStarted(key);
     const gslb = this.#activeGslb(key);
     if (gslb === undefined) return this.#releases.onDeleted(key);
     try {
@@ -363,7 +391,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       this.#slots.run(this.#trackedHosts.countOf(key), (cost) => this.#resolve(gslb, cost));
     let admitted = yield* resolve();
     if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
-    const wait = this.#releases.waitBefore(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)));
+    const wait = this.#releases.delayRelease(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)));
     if (wait === "requeued") return;
     if (wait === "slices") yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
@@ -375,7 +403,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
       if (isUntracked(admitted)) this.controller.enqueue(key);
     }
-    this.#releases.end(key);
+    this.#order.clearMovedToBack(key);
     this.#claim(admitted);
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
@@ -392,7 +420,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /** A Gslb is never planned twice at a time, so an older plan cannot replace a newer one. It is enqueued again instead. */
   #waitsForSlices(key: string): boolean {
     // The delay lets other work run between publishing a large plan and resolving the next.
-    const enqueue = (): void => this.controller.enqueueAfter(key, 1);
+    const enqueue = (): void => this.#order.enqueueAfter(key, 1);
     return this.slices.afterwards(key, enqueue) && this.#activeGslb(key) !== undefined;
   }
 
@@ -604,7 +632,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
-    this.#releases.end(key);
+    this.#order.clearMovedToBack(key);
     this.decoded.release(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);

@@ -2,12 +2,14 @@ import type { Controller } from "@meridian/controller";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
+import type { ReconcileOrder } from "./reconcile-order.ts";
 import type { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import type { ServedPlans } from "./served-plans.ts";
 import type { TrackedHosts } from "./tracked-hosts.ts";
 
 export interface HostReleasesOptions {
   readonly controller: Controller;
+  readonly order: ReconcileOrder;
   readonly slices: SlicedWork;
   readonly slicing: PlanSlicing;
   readonly plans: ServedPlans;
@@ -21,20 +23,9 @@ export interface HostReleasesOptions {
 /** Delays an edited or deleted Gslb that gives up a host, so that the next owner claims it first and it keeps its answer. */
 export class HostReleases {
   readonly #options: HostReleasesOptions;
-  readonly #requeued = new Set<string>();
 
   constructor(options: HostReleasesOptions) {
     this.#options = options;
-  }
-
-  /** Such a Gslb must not be reconciled ahead of the queue. */
-  isRequeued(key: string): boolean {
-    return this.#requeued.has(key);
-  }
-
-  /** Called when a Gslb's claims have been updated or removed. */
-  end(key: string): void {
-    this.#requeued.delete(key);
   }
 
   /**
@@ -43,21 +34,20 @@ export class HostReleases {
    * @returns `requeued` if the Gslb has been moved behind the queued ones, which happens once; `slices` if it must wait for an
    *   unfinished large Gslb of its namespace
    */
-  waitBefore(key: string, keptHosts: readonly string[]): "requeued" | "slices" | undefined {
-    const { controller, slices } = this.#options;
-    const mayRequeue = !this.#requeued.has(key) && controller.counts.queued > 0;
+  delayRelease(key: string, keptHosts: readonly string[]): "requeued" | "slices" | undefined {
+    const { controller, order, slices } = this.#options;
+    const mayRequeue = !order.isMovedToBack(key) && controller.counts.queued > 0;
     const hasSlicesAhead = !slices.has(key) && slices.isBusyWithNamespaceOf(key);
     if (!(mayRequeue || hasSlicesAhead) || !this.#givesUpHost(key, new Set(keptHosts))) return undefined;
     if (!mayRequeue) return "slices";
-    this.#requeued.add(key);
-    controller.enqueue(key);
+    order.moveToBack(key);
     return "requeued";
   }
 
   onDeleted(key: string): void {
     const { slices, forget } = this.#options;
     slices.cancel(key);
-    const wait = this.waitBefore(key, []);
+    const wait = this.delayRelease(key, []);
     if (wait === "requeued") return;
     const job = `${key} deleted`;
     if (wait === undefined && !this.#isLarge(key)) forget(key);

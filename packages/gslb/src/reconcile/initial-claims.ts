@@ -16,9 +16,10 @@ export async function registerInitialClaims(
   for (let isFirst = true; ; isFirst = false) {
     const { kindCount } = cache.optional;
     // In the budget's order, so that a Gslb is not admitted and then displaced by an older one.
-    const all = cache.gslbs.lister.list().toSorted((a, b) => byAge(identityOf(a), identityOf(b)));
-    if (isFirst) for (const gslb of all) gslbs.reserve(gslb);
-    for (const gslb of all) gslbs.register(gslb);
+    const all = cache.gslbs.lister.list().map((gslb) => ({ gslb, identity: identityOf(gslb) }));
+    all.sort((a, b) => byAge(a.identity, b.identity));
+    if (isFirst) for (const { gslb } of all) gslbs.reserve(gslb);
+    for (const { gslb } of all) gslbs.register(gslb);
     await cache.optional.settled();
     if (cache.optional.kindCount === kindCount) return;
   }

@@ -1,15 +1,17 @@
 import { UpdateQueue, type QueuedKey } from "../publish/update-queue.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 
 /** If a change in the fleet affects this many Gslbs, their answers are all updated before any is reconciled. */
 const burstSizeMin = 50;
+const backlogSizeMin = 8;
 
-/** The queued Gslbs that may be failing over. They are taken round robin by the namespace that caused the change. */
+/** The queued Gslbs that may be failing over. They are taken round robin by flow, which is usually their namespace. */
 export class OutdatedAnswers {
   readonly #queue = new UpdateQueue();
   /** Those whose records do not reflect the latest change in the fleet, such as a lost peer. */
   readonly #byFleet = new Set<string>();
-  /** Those with a local change, such as in their health, and the part of `#queue` that is charged for their reconcile. */
-  readonly #byHealth = new Map<string, string>();
+  /** Those with a local change, such as in their health, and the flow that is charged for their reconcile. */
+  readonly #byLocalChange = new Map<string, string>();
   #promoted: string | undefined;
 
   get isBurst(): boolean {
@@ -21,23 +23,36 @@ export class OutdatedAnswers {
     this.#queue.add(key);
   }
 
-  /** @param namespace that of the changed object. The Gslb's own namespace takes precedence over another. */
-  onHealthChange(key: string, namespace: string): void {
-    const isOwn = key.startsWith(`${namespace}/`);
-    if (!isOwn && this.#byHealth.has(key)) return;
-    // Any tenant can refer to a namespace's objects, so its own Gslbs must not wait behind those readers.
-    const charged = isOwn ? namespace : `readers of ${namespace}`;
-    this.#byHealth.set(key, charged);
-    this.#queue.add(key, charged);
+  /** The flow of the Gslb's own namespace takes precedence over any other. */
+  onLocalChange(key: string, flow: string): void {
+    if (flow !== namespaceOf(key) && this.#byLocalChange.has(key)) return;
+    this.#byLocalChange.set(key, flow);
+    this.#queue.add(key, flow);
+  }
+
+  hasBacklog(flow: string): boolean {
+    return this.#queue.sizeOf(flow) >= backlogSizeMin;
+  }
+
+  hasLocalChange(key: string): boolean {
+    return this.#byLocalChange.has(key);
+  }
+
+  hasFleetChange(key: string): boolean {
+    return this.#byFleet.has(key);
+  }
+
+  flowOf(key: string): string | undefined {
+    return this.#byFleet.has(key) ? namespaceOf(key) : this.#byLocalChange.get(key);
   }
 
   delete(key: string): void {
     this.#byFleet.delete(key);
-    this.#byHealth.delete(key);
+    this.#byLocalChange.delete(key);
   }
 
   /**
-   * The Gslb to reconcile right after this one, if any. Outdated Gslbs get every second reconcile, so that they do not wait
+   * The Gslb to reconcile right after this one, if any. Outdated Gslbs get every other reconcile, so that they do not wait
    * for each queued namespace, and cannot starve the others either.
    */
   nextToPromote(reconciled: string): string | undefined {
@@ -46,20 +61,21 @@ export class OutdatedAnswers {
   }
 
   /**
-   * Calls `answer` for each Gslb that the fleet has outdated. Health changes alternate with them, but do not prolong this.
-   * A health change needs a costly reconcile, so it waits until the namespace that caused it is next.
+   * Calls `answer` for each Gslb that the fleet has outdated. Local changes alternate with them, but do not prolong this.
+   * A local change needs a costly reconcile, so it waits until its flow is next.
    */
   async answerAll(answer: (key: string, needsReconcile: boolean) => Promise<void>): Promise<void> {
     const remaining = new Set(this.#byFleet);
     // `nextToPromote` may have taken some.
     for (const key of remaining) this.#queue.add(key);
-    if (this.#promoted !== undefined) this.#queue.add(this.#promoted, this.#byHealth.get(this.#promoted));
+    if (this.#promoted !== undefined)
+      this.#queue.add(this.#promoted, this.#byLocalChange.get(this.#promoted));
     while (remaining.size > 0) {
-      const { key, namespace } = this.#take()!;
-      const needsReconcile = this.#byHealth.get(key) === namespace;
+      const { key, flow } = this.#take()!;
+      const needsReconcile = this.#byLocalChange.get(key) === flow;
       remaining.delete(key);
       this.#byFleet.delete(key);
-      if (needsReconcile) this.#byHealth.delete(key);
+      if (needsReconcile) this.#byLocalChange.delete(key);
       await answer(key, needsReconcile);
     }
   }
@@ -68,7 +84,7 @@ export class OutdatedAnswers {
   #take(): QueuedKey | undefined {
     for (;;) {
       const next = this.#queue.take();
-      if (next === undefined || this.#byFleet.has(next.key) || this.#byHealth.has(next.key)) return next;
+      if (next === undefined || this.#byFleet.has(next.key) || this.#byLocalChange.has(next.key)) return next;
     }
   }
 }

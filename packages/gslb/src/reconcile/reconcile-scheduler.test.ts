@@ -13,6 +13,10 @@ function schedulerFixture(hostCount: number) {
     enqueueAfter: (key, ms) => calls.push(`requeue ${key} ${ms}`),
     exists: () => state.exists,
     hostCount: () => hostCount,
+    reconcileEarly(key) {
+      if (key === "broken/app") throw new Error("planning failed");
+      scheduler.addToBatch(key);
+    },
     publish: (key) => calls.push(`publish ${key}`),
   });
   const reconcile = (key: string, durationMs = 0): Promise<void> =>
@@ -26,7 +30,7 @@ function schedulerFixture(hostCount: number) {
     await scheduler.run(key, () => void (hasRun = true));
     return !hasRun;
   };
-  return { scheduler, state, calls, reconcile, isThrottled };
+  return { scheduler, clock, state, calls, reconcile, isThrottled };
 }
 
 test("a batch is published without yielding when the queue is empty, with each Gslb once", async () => {
@@ -102,26 +106,35 @@ test("a deleted Gslb is reconciled immediately, and forgetting it clears its thr
   assert.equal(await isThrottled("large"), false);
 });
 
-test("a change in another namespace ends the pause between batches, and the next batch ends with it", async () => {
-  const sleep = (_ms: number, signal?: AbortSignal): Promise<void> =>
-    new Promise((_, reject) => signal!.addEventListener("abort", () => reject(signal!.reason as Error)));
-  const published: string[] = [];
-  const scheduler = new ReconcileScheduler(
-    { monotonicMs: () => 0, sleep },
-    {
-      isQueueEmpty: () => false,
-      enqueueAfter() {},
-      exists: () => true,
-      hostCount: (key) => (key === "tenant/a" ? 100 : 1),
-      publish: (key) => published.push(key),
-    },
-  );
-  let running = scheduler.run("tenant/a", () => {});
-  const isPaused = (): Promise<boolean> => Promise.race([running.then(() => false), setImmediate(true)]);
-  scheduler.endPauseFor("tenant/b");
-  assert.equal(await isPaused(), true);
-  scheduler.endPauseFor("demo/app");
-  assert.equal(await isPaused(), false);
-  running = scheduler.run("demo/app", () => scheduler.addToBatch("demo/app"));
-  assert.deepEqual([published, await isPaused()], [["demo/app"], true]);
+/** A scheduler whose first pause does not end. */
+function pausedFixture() {
+  const fixture = schedulerFixture(100);
+  fixture.clock.sleep = () => new Promise(() => {});
+  void fixture.scheduler.run("tenant/first", () => {});
+  return fixture;
+}
+
+test("an expedited Gslb is published during the pause, unless it is throttled or its namespace has one waiting", async () => {
+  const { scheduler, calls } = pausedFixture();
+  scheduler.throttle("throttled/app", 100);
+  for (const key of ["tenant/a", "tenant/b", "throttled/app", "broken/app", "demo/app"])
+    scheduler.expedite(key);
+  await setImmediate();
+  assert.deepEqual(calls, ["publish tenant/a", "publish demo/app"]);
+});
+
+test("one pause reconciles at most 8 expedited Gslbs", async () => {
+  const { scheduler, calls } = pausedFixture();
+  for (let at = 0; at < 20; at++) {
+    scheduler.expedite(`team${at}/app`);
+    await setImmediate();
+  }
+  assert.equal(calls.length, 8);
+});
+
+test("a Gslb that is expedited during a batch follows it, unless the batch includes it", async () => {
+  const { scheduler, calls, reconcile } = schedulerFixture(50);
+  for (const key of ["tenant/b", "demo/app"]) scheduler.expedite(key);
+  for (const key of ["tenant/a", "tenant/b"]) await reconcile(key);
+  assert.deepEqual(calls, ["publish tenant/a", "publish tenant/b", "publish demo/app", "yield"]);
 });

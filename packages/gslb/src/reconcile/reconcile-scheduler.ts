@@ -15,6 +15,8 @@ const batchMsMax = 10;
 const throttleMsPerHost = 0.5;
 /** The first hosts add no delay, so a typical Gslb follows every change immediately. */
 export const unthrottledHosts = 20;
+/** How many expedited Gslbs can wait, and how many one pause reconciles. It is small because each is planned twice. */
+const expeditedMax = 8;
 
 type SchedulerClock = Pick<Clock, "monotonicMs" | "sleep" | "garbageCollection">;
 
@@ -25,6 +27,8 @@ export interface ReconcileSchedulerOptions {
   readonly exists: (key: string) => boolean;
   /** How many of a Gslb's hosts are planned in its reconcile, as opposed to later slices. */
   readonly hostCount: (key: string) => number;
+  /** Reconciles a Gslb without taking it from the queue. */
+  readonly reconcileEarly: (key: string) => void;
   /** Called for each Gslb in a batch when the batch ends. */
   readonly publish: (key: string) => void;
 }
@@ -38,12 +42,10 @@ export class ReconcileScheduler {
   #batchHosts = 0;
   /** The time spent since the last pause. An empty queue does not reset it, because one read can deliver many events. */
   #busyMs = 0;
-  /** Aborted to end the pause between two batches. */
-  #pause: AbortController | undefined;
-  /** The namespace whose reconcile filled the last full batch. */
-  #busyNamespace: string | undefined;
-  /** The Gslb for which a pause was ended, until it has been reconciled. */
-  #urgent: string | undefined;
+  /** At most one key per namespace, oldest first. */
+  readonly #expedited = new Map<string, string>();
+  /** How many more of them the current pause may reconcile. It is 0 during a batch. */
+  #expeditedLeft = 0;
   /** Earliest next reconcile per Gslb, in monotonic milliseconds. Has an entry for every Gslb that was reconciled. */
   readonly #notBeforeMs = new Map<string, number>();
 
@@ -60,6 +62,7 @@ export class ReconcileScheduler {
     const { isQueueEmpty, enqueueAfter, exists, hostCount } = this.#options;
     const startMs = this.#clock.monotonicMs();
     const delayMs = this.#delayMs(key);
+    if (this.#expedited.get(namespaceOf(key)) === key) this.#expedited.delete(namespaceOf(key));
     try {
       if (delayMs > 0 && exists(key)) enqueueAfter(key, delayMs);
       else reconcile();
@@ -68,33 +71,44 @@ export class ReconcileScheduler {
       this.#busyMs += this.#clock.monotonicMs() - startMs;
       const isOverdue = this.#busyMs >= batchMsMax;
       const isFull = this.#batchHosts >= batchHostsMax || isOverdue;
-      const isUrgent = key === this.#urgent;
-      if (isUrgent) this.#urgent = undefined;
-      else if (isFull) this.#busyNamespace = namespaceOf(key);
-      if (isFull || isUrgent || isQueueEmpty()) this.publishBatch();
-      if (isOverdue || ((isFull || isUrgent) && !isQueueEmpty())) await this.#yieldToEventLoop();
+      if (isFull || isQueueEmpty()) this.publishBatch();
+      if (isOverdue || (isFull && !isQueueEmpty())) await this.#pause();
     }
   }
 
   /**
-   * Ends the pause between batches for a queued health change in another namespace, which would otherwise wait for all other
-   * yielded work. The next batch ends with that Gslb, so that a stream of such changes cannot starve I/O.
+   * Reconciles a queued Gslb in the current or next pause between batches, if few others are expedited. Even the head of the
+   * queue would wait for all other work that has yielded. The pause is not restarted, so the queue cannot starve.
    */
-  endPauseFor(key: string): void {
-    if (this.#pause === undefined || this.#urgent !== undefined || namespaceOf(key) === this.#busyNamespace)
-      return;
-    this.#urgent = key;
-    // The default reason would capture a stack trace.
-    this.#pause.abort("urgent");
+  expedite(key: string): void {
+    if (this.#expedited.size >= expeditedMax || this.#expedited.has(namespaceOf(key))) return;
+    this.#expedited.set(namespaceOf(key), key);
+    // The caller may be applying a change that has more parts.
+    if (this.#expedited.size === 1) queueMicrotask(() => this.#runExpedited());
   }
 
-  async #yieldToEventLoop(): Promise<void> {
+  #runExpedited(): void {
+    const [key] = this.#expedited.values();
+    if (key === undefined || this.#expeditedLeft === 0) return;
+    this.#expedited.delete(namespaceOf(key));
+    this.#expeditedLeft -= 1;
+    try {
+      if (this.#delayMs(key) <= 0) this.#options.reconcileEarly(key);
+    } catch {
+      // The Gslb is still queued, and the controller logs and retries that reconcile.
+    }
+    this.publishBatch();
+    // The zone is updated in a microtask too, so it does not wait for the next Gslb.
+    queueMicrotask(() => this.#runExpedited());
+  }
+
+  async #pause(): Promise<void> {
     this.#busyMs = 0;
-    this.#pause = new AbortController();
+    this.#expeditedLeft = expeditedMax;
+    this.#runExpedited();
     // Any queued Gslb may be failing over, so batches share the thread with a garbage collection instead of waiting for it.
-    const pauseMs = this.#clock.garbageCollection?.() === undefined ? 0 : batchMsMax;
-    await this.#clock.sleep(pauseMs, this.#pause.signal).catch(() => {});
-    this.#pause = undefined;
+    await this.#clock.sleep(this.#clock.garbageCollection?.() === undefined ? 0 : batchMsMax);
+    this.#expeditedLeft = 0;
   }
 
   addToBatch(key: string): void {

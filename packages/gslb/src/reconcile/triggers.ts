@@ -72,7 +72,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
       old.metadata.uid === gslb.metadata.uid &&
       deepEqual(old.spec, gslb.spec);
     if (isSame) gslbs.stored.checkStatus(old, gslb);
-    else gslbs.controller.enqueue(key);
+    else gslbs.enqueueEdited(key);
   };
   // By key, because `onMerge` cannot decode a large status in slices.
   cache.gslbs.addHandler({ ...onEveryChange(changed), onMerge: ({ key }) => gslbs.controller.enqueue(key) });
@@ -145,14 +145,16 @@ function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut
   const enqueue = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
-  const ordinary = new FanOut((key) => gslbs.controller.enqueue(key));
+  const created = new FanOut((key) => gslbs.controller.enqueue(key));
+  const edited = new FanOut((key) => gslbs.enqueueEdited(key));
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const owners = new Set(isSame ? [] : [old, now].flatMap(gslbOwners));
     const readers = [...gslbs.index.ofChange(kind, { old, now, isSame }), owners];
-    // A change to a Service or a status can be a failover, and so can a deletion. A new route or an edit of its spec is not urgent.
+    // A change to a Service or a status can be a failover, and so can a deletion.
     const isStatusChange =
       !isSame && old !== undefined && old.metadata.generation === now?.metadata.generation;
+    const ordinary = old === undefined ? created : edited;
     const fanOut = kind === serviceObjects || isStatusChange || now === undefined ? urgent : ordinary;
     fanOut.add(readers, (now ?? old)?.metadata.namespace ?? "");
   };

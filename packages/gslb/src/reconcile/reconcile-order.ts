@@ -1,0 +1,89 @@
+import type { Controller } from "@meridian/controller";
+import type { Clock } from "@meridian/runtime";
+import { KeyTimers } from "../tasks/key-timers.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
+import { OutdatedAnswers } from "./outdated-answers.ts";
+
+/** Everything else has the default priority, 0. */
+const promoted = { priority: 1 };
+const demoted = { priority: -1 };
+
+/** Orders the Gslb controller's work queue, so that a failover does not wait for one reconcile of every namespace. */
+export class ReconcileOrder {
+  readonly outdated: OutdatedAnswers = new OutdatedAnswers();
+  readonly #queue: Pick<Controller, "enqueue" | "enqueueAfter">;
+  readonly #demoted = new Set<string>();
+  readonly #movedToBack = new Set<string>();
+  /** The flows of the Gslbs that may be failing over, from when they leave the queue until their planning starts. */
+  readonly #takenFlows = new Map<string, string>();
+  readonly #retries: KeyTimers;
+
+  constructor(clock: Pick<Clock, "after">, queue: Pick<Controller, "enqueue" | "enqueueAfter">) {
+    this.#queue = queue;
+    this.#retries = new KeyTimers(clock, (key) => {
+      const flow = this.#takenFlows.get(key);
+      if (flow !== undefined) this.#enqueueIn(flow, key);
+    });
+  }
+
+  /** @param namespace that of the changed object */
+  enqueueUrgent(key: string, namespace: string): void {
+    if (namespace === namespaceOf(key)) return this.#enqueueIn(namespace, key);
+    if (this.#demoted.has(key) && this.outdated.hasLocalChange(key)) return;
+    // One Service can affect every namespace. Its readers share one flow, and wait for other work until they are promoted.
+    this.outdated.onLocalChange(key, `readers of ${namespace}`);
+    this.#demoted.add(key);
+    this.#queue.enqueue(key, demoted);
+  }
+
+  /** An edit is rarely a failover. All edits share one flow, so that a rollout to every namespace delays no health change. */
+  enqueueEdited(key: string): void {
+    this.#enqueueIn("all edits", key);
+  }
+
+  /** Retries a Gslb that could not be planned yet. It keeps its flow. */
+  enqueueAfter(key: string, ms: number): void {
+    if (this.#takenFlows.has(key)) this.#retries.set(key, ms);
+    else this.#queue.enqueueAfter(key, ms);
+  }
+
+  /** Requeues the Gslb that is being reconciled behind the others. It is not promoted until `clearMovedToBack`. */
+  moveToBack(key: string): void {
+    for (const other of this.#demoted) this.#queue.enqueue(other);
+    this.#demoted.clear();
+    this.#movedToBack.add(key);
+    this.#queue.enqueue(key);
+  }
+
+  isMovedToBack(key: string): boolean {
+    return this.#movedToBack.has(key);
+  }
+
+  /** @returns whether the Gslb had been moved */
+  clearMovedToBack(key: string): boolean {
+    return this.#movedToBack.delete(key);
+  }
+
+  /** Called when a Gslb leaves the queue. Chooses the next one. */
+  onTaken(key: string): void {
+    const flow = this.outdated.flowOf(key);
+    if (flow !== undefined) this.#takenFlows.set(key, flow);
+    this.outdated.delete(key);
+    this.#demoted.delete(key);
+    const next = this.outdated.nextToPromote(key);
+    if (next !== undefined && !this.isMovedToBack(next)) this.#queue.enqueue(next, promoted);
+  }
+
+  onPlanningStarted(key: string): void {
+    this.#takenFlows.delete(key);
+  }
+
+  stop(): void {
+    this.#retries.stop();
+  }
+
+  #enqueueIn(flow: string, key: string): void {
+    this.outdated.onLocalChange(key, flow);
+    this.#queue.enqueue(key);
+  }
+}
