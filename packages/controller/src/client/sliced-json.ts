@@ -1,4 +1,3 @@
-import { freeze } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import type { Steps } from "@meridian/runtime/internal";
 import { freezeTree } from "../informer/raw-object.ts";
@@ -22,6 +21,7 @@ interface Part {
 
 /** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
 const depthMax = 4;
+const keysPerStep = 2_000;
 const comma = 0x2c;
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
@@ -69,21 +69,29 @@ export function* parseInSteps(
   const parts = bytes.length > partBytes && depth < depthMax ? partsOf(bytes, partBytes) : undefined;
   if (parts === undefined) return parse(bytes.toString());
   const isArray = bytes[0] === openBracket;
-  const results: object[] = [];
+  const whole = isArray ? [] : {};
   for (const { keyStart, start, end } of parts) {
     if (end - start > partBytes) {
       const value = yield* parseInSteps(bytes.subarray(start, end), { isFrozen, partBytes }, depth + 1);
-      if (isArray) results.push([value]);
-      else results.push({ [keyOf(bytes.toString("utf8", keyStart, start))]: value });
+      yield* append(whole, isArray ? [value] : { [keyOf(bytes.toString("utf8", keyStart, start))]: value });
     } else {
       yield;
       const text = bytes.toString("utf8", keyStart, end);
-      results.push(parse(isArray ? `[${text}]` : `{${text}}`) as object);
+      yield* append(whole, parse(isArray ? `[${text}]` : `{${text}}`) as object);
     }
   }
-  // Unlike `Object.assign`, `fromEntries` keeps a `__proto__` key as data.
-  const whole = isArray ? results.flat() : Object.fromEntries(results.flatMap(Object.entries));
-  return isFrozen ? freeze(whole) : whole;
+  return isFrozen ? Object.freeze(whole) : whole;
+}
+
+/** Copies the members of an array or object. Copying an object's takes longer than parsing them. */
+function* append(whole: object, part: object): Steps {
+  if (Array.isArray(whole)) return (part as unknown[]).forEach((value) => whole.push(value));
+  for (const [at, key] of Object.keys(part).entries()) {
+    if (at % keysPerStep === keysPerStep - 1) yield;
+    const value: unknown = Reflect.get(part, key);
+    // Unlike an assignment, this keeps a `__proto__` key as data.
+    Object.defineProperty(whole, key, { value, enumerable: true, writable: true, configurable: true });
+  }
 }
 
 /** @param text a key and its colon */
