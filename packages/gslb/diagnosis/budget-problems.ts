@@ -11,7 +11,7 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
       reason: "OverBudget",
       cluster: name,
       message: `in ${name}, ${message}`,
-      remedy: `${shrinkAdvice(kind, limit)}, or raise the operator's memory limit.`,
+      remedy: `${shrinkAdvice(kind, limit)}, or raise the operator's memory limit or the setting in the message.`,
     }));
 }
 

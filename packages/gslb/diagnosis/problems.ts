@@ -17,7 +17,10 @@ import { replicaProblems } from "./replica-problems.ts";
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
-  ["OverBudget", "Remove hosts or addresses, or raise the operator's memory limit."],
+  [
+    "OverBudget",
+    "Remove hosts or addresses, or raise the operator's memory limit or the setting in the message.",
+  ],
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
   [
     "TooComplex",

@@ -169,7 +169,7 @@ test("explain names the DNSEndpoint that has a name, and status gives the remedy
   assert.match(await reason("a399"), /DNSEndpoint demo\/a \(which exceeds the memory budget/);
   assert.equal(
     reader.fleet().problems.find((problem) => problem.reason === "OverBudget")?.remedy,
-    "Remove names from the DNSEndpoint, or raise the operator's memory limit.",
+    "Remove names from the DNSEndpoint, or raise the operator's memory limit or the setting in the message.",
   );
 });
 
