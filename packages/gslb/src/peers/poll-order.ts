@@ -1,7 +1,7 @@
 import { groupBy } from "../text/group-by.ts";
 
 /**
- * The order in which to query all hosts of a peer after a change. Every other host is picked round robin by namespace, so
+ * The order in which to query all hosts of a peer after a change. Half of the hosts are picked round robin by namespace, so
  * that a large namespace does not delay a small one. The others keep their order, so that many small ones cannot starve it.
  */
 export function pollOrder(

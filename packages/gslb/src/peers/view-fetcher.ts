@@ -203,11 +203,20 @@ export class ViewFetcher {
   async #pollSerial(serial: number): Promise<void> {
     const { options, dispatch } = this.#context;
     const running = this.#serialPoll;
-    if (running?.serial === serial && ((await running.isComplete) || this.#serialPoll !== undefined)) return;
+    // If no host is answered, that poll may only be waiting for its timeouts.
+    const isAnswering = options.views.linkOf(options.zone, options.geoTag)?.reachability === "reachable";
+    if (running?.serial === serial && isAnswering) {
+      if (await running.isComplete) return;
+      // Some queries failed, but another poll has started meanwhile.
+      if (this.#serialPoll !== undefined) return;
+    }
     options.onEvent?.("hostPoll");
     const poll = (this.#serialPoll = { serial, isComplete: this.#queryAllHosts() });
-    if (await poll.isComplete) dispatch({ seen: "all hosts polled", serial });
-    if (this.#serialPoll === poll) this.#serialPoll = undefined;
+    try {
+      if (await poll.isComplete) dispatch({ seen: "all hosts polled", serial });
+    } finally {
+      if (this.#serialPoll === poll) this.#serialPoll = undefined;
+    }
   }
 
   async #fetchNewHosts(): Promise<void> {
