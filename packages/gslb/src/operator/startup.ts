@@ -52,6 +52,8 @@ export async function startUp(
   startRelaying(runtime, parts, options);
   parts.tasks.start("share restarts", (signal) => new RestartSharing(runtime.clock, parts).run(signal));
   startControllers(runtime, parts, options);
+  await waitForNewHosts(runtime, parts, config);
+  startPlanning(runtime, parts);
   await waitForFirstPlans(runtime, parts, config);
   startServing(parts);
   parts.fleetReporting.start();
@@ -226,23 +228,13 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
     );
   tasks.start("hosts that only peers declare", (signal) => peerOnlyHosts.controller.run(signal));
   parts.migration.start();
-  tasks.start(
-    "gslbs",
-    parts.watchdog.vital("the Gslb controller", async (signal) => {
-      // A Gslb that is planned before the peers' targets arrive must be planned again.
-      const ms = Math.floor(cache.gslbs.lister.size / 100) * peerHeadStartMs;
-      if (ms > 0) await waitAtMost(runtime, { ms, signal }, parts.peers.synced());
-      await waitForNewHosts(runtime, parts, config);
-      await gslbs.run(signal);
-    }),
-  );
   parts.provisioning.start("annotated ingresses", (signal) =>
     parts.annotatedIngresses.controller.run(signal),
   );
 }
 
 /**
- * Waits until the peers have been queried for the hosts that have no stored answer. Without the peer key that can take seconds,
+ * If most hosts have no stored answer, waits until the peers have been queried. Without the peer key that can take seconds,
  * during which a secondary would store and serve its own addresses.
  */
 async function waitForNewHosts(
@@ -255,7 +247,9 @@ async function waitForNewHosts(
     return key !== undefined && !cache.endpoints.lister.has(key);
   };
   const isUnknown = (host: string): boolean => views.of(host).some(({ state }) => state === "unknown");
-  let hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone))).filter(isNew);
+  let hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
+  // A few new Gslbs must not prolong a restart for all the others.
+  if (hosts.filter(isNew).length <= hosts.length / 2) return;
   const endMs = runtime.clock.monotonicMs() + stepTimeoutMs;
   let countBefore = Infinity;
   while ((hosts = hosts.filter(isUnknown)).length > 0) {
@@ -269,6 +263,19 @@ async function waitForNewHosts(
     // From the end, because the first hosts are queried first.
     await pollUntil(runtime, { signal, timeoutMs }, () => hosts.findLast(isUnknown) === undefined);
   }
+}
+
+function startPlanning(runtime: Runtime, parts: OperatorParts): void {
+  const { tasks, cache, gslbs } = parts;
+  tasks.start(
+    "gslbs",
+    parts.watchdog.vital("the Gslb controller", async (signal) => {
+      // A Gslb that is planned before the peers' targets arrive must be planned again.
+      const ms = Math.floor(cache.gslbs.lister.size / 100) * peerHeadStartMs;
+      if (ms > 0) await waitAtMost(runtime, { ms, signal }, parts.peers.synced());
+      await gslbs.run(signal);
+    }),
+  );
 }
 
 /**
