@@ -50,6 +50,15 @@ test("duplicate keys, __proto__ and stray commas are treated as JSON.parse treat
   for (const text of documents) for (const partBytes of [1, 4, 9]) await assertLikeJsonParse(text, partBytes);
 });
 
+test("an object with thousands of keys is merged in several steps", async () => {
+  const entries = Array.from({ length: 20_000 }, (_, at) => [`host-${at}`, at]);
+  const text = JSON.stringify(Object.fromEntries(entries));
+  let pauses = 0;
+  const counting = new SlicedJsonParser({ sleep: async () => void pauses++ });
+  assert.equal(JSON.stringify(await counting.parse(Buffer.from(text))), text);
+  assert.ok(pauses >= 10, `${pauses} pauses`);
+});
+
 test("the result is frozen at every level only on request", async () => {
   const frozen = (value: unknown): boolean[] =>
     typeof value === "object" && value !== null
