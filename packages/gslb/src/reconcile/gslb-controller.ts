@@ -307,8 +307,6 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   }
 
   #enqueueOutdated(key: string): void {
-    // A peer's change is reported for each host.
-    if (this.#order.outdated.hasFleetChange(key)) return;
     if (this.#plans.latest.has(key)) this.#order.outdated.onFleetChange(key);
     this.controller.enqueue(key);
     this.#expedite(key);
@@ -324,12 +322,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   /**
    * Reconciles a Gslb that stays queued.
    *
-   * @returns false if it gives up a host. It must then wait for the others, and can move behind them only once it is taken.
+   * @returns false if it gives up a host, and must wait for the others
    */
   #reconcileEarly(key: string): boolean {
     if (this.#order.isMovedToBack(key)) return false;
+    this.#order.onEarlyReconcile(key);
     this.#reconcile(key);
-    return !this.#order.clearMovedToBack(key);
+    return !this.#order.isMovedToBack(key);
   }
 
   /** Serves new answers for all outdated Gslbs. Their reconciles stay queued, and add the statuses, events and logs. */

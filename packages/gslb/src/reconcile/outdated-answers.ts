@@ -38,10 +38,6 @@ export class OutdatedAnswers {
     return this.#byLocalChange.has(key);
   }
 
-  hasFleetChange(key: string): boolean {
-    return this.#byFleet.has(key);
-  }
-
   flowOf(key: string): string | undefined {
     return this.#byFleet.has(key) ? namespaceOf(key) : this.#byLocalChange.get(key);
   }

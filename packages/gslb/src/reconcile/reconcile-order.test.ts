@@ -168,6 +168,13 @@ const moves: Record<string, (gslbs: GslbController) => void> = {
     for (const key of [...others, "demo/b", "demo/a"]) gslbs.controller.enqueue(key);
     gslbs.enqueueUrgent("demo/a");
   },
+  "is expedited"(gslbs) {
+    for (let round = 0; round < 10; round++)
+      for (const key of others) gslbs.controller.enqueue(`${round}${key}`);
+    gslbs.enqueueEdited("demo/a");
+    for (const key of others) gslbs.controller.enqueue(key);
+    gslbs.controller.enqueue("demo/b");
+  },
   "is the first reader of a shared Gateway"(gslbs) {
     for (const key of ["demo/a", ...others, "demo/b"]) gslbs.enqueueUrgent(key, "gateways");
   },
@@ -179,8 +186,8 @@ const moves: Record<string, (gslbs: GslbController) => void> = {
 };
 
 for (const [how, enqueue] of Object.entries(moves))
-  for (const isDeleted of [false, true])
-    test(`a moved host is never unowned, although its ${isDeleted ? "deleted" : "edited"} Gslb ${how}`, async () => {
+  for (const change of ["deleted", "edited", "enlarged"])
+    test(`a moved host is never unowned, although its ${change} Gslb ${how}`, async () => {
       const simulation = new Simulation({ seed: 1 });
       const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
       const stored = new Map([...others, "demo/a", "demo/b"].map((key) => [key, gslbOf(key)]));
@@ -192,12 +199,15 @@ for (const [how, enqueue] of Object.entries(moves))
         onDecide: () => void owners.add(gslbs.claims.holder(hostOf("demo/a"))),
       });
       const stop = new AbortController();
-      const running = gslbs.run(stop.signal);
+      const running = Promise.all([gslbs.run(stop.signal), gslbs.slices.run(stop.signal)]);
       for (const key of ["demo/a", ...others]) gslbs.controller.enqueue(key);
       await simulation.complete(runtime.clock.sleep(100));
       stored.set("demo/b", { ...gslbOf("demo/a"), metadata: gslbOf("demo/b").metadata });
-      stored.set("demo/a", { ...gslbOf("demo/c"), metadata: gslbOf("demo/a").metadata });
-      if (isDeleted) stored.delete("demo/a");
+      stored.set("demo/a", {
+        ...gslbWith("demo/c", change === "enlarged" ? 101 : 1),
+        metadata: gslbOf("demo/a").metadata,
+      });
+      if (change === "deleted") stored.delete("demo/a");
       enqueue(gslbs);
       await simulation.complete(runtime.clock.sleep(100));
       stop.abort();

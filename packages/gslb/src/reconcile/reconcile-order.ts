@@ -14,6 +14,8 @@ export class ReconcileOrder {
   readonly #queue: Pick<Controller, "enqueue" | "enqueueAfter">;
   readonly #demoted = new Set<string>();
   readonly #movedToBack = new Set<string>();
+  /** Still queued, so `moveToBack` does not change their places. */
+  readonly #reconciledEarly = new Set<string>();
   /** The flows of the Gslbs that may be failing over, from when they leave the queue until their planning starts. */
   readonly #takenFlows = new Map<string, string>();
   readonly #retries: KeyTimers;
@@ -36,7 +38,7 @@ export class ReconcileOrder {
     this.#queue.enqueue(key, demoted);
   }
 
-  /** An edit is rarely a failover. All edits share one flow, so that a rollout to every namespace delays no health change. */
+  /** An edit is rarely a failover. All edits share one flow, so that a health change does not wait for a rollout to every namespace. */
   enqueueEdited(key: string): void {
     this.#enqueueIn("all edits", key);
   }
@@ -49,6 +51,7 @@ export class ReconcileOrder {
 
   /** Requeues the Gslb that is being reconciled behind the others. It is not promoted until `clearMovedToBack`. */
   moveToBack(key: string): void {
+    // Any demoted Gslb may be the next owner of its host, so they all get the default priority back.
     for (const other of this.#demoted) this.#queue.enqueue(other);
     this.#demoted.clear();
     this.#movedToBack.add(key);
@@ -59,9 +62,12 @@ export class ReconcileOrder {
     return this.#movedToBack.has(key);
   }
 
-  /** @returns whether the Gslb had been moved */
-  clearMovedToBack(key: string): boolean {
-    return this.#movedToBack.delete(key);
+  clearMovedToBack(key: string): void {
+    this.#movedToBack.delete(key);
+  }
+
+  onEarlyReconcile(key: string): void {
+    this.#reconciledEarly.add(key);
   }
 
   /** Called when a Gslb leaves the queue. Chooses the next one. */
@@ -70,6 +76,7 @@ export class ReconcileOrder {
     if (flow !== undefined) this.#takenFlows.set(key, flow);
     this.outdated.delete(key);
     this.#demoted.delete(key);
+    if (this.#reconciledEarly.delete(key)) this.clearMovedToBack(key);
     const next = this.outdated.nextToPromote(key);
     if (next !== undefined && !this.isMovedToBack(next)) this.#queue.enqueue(next, promoted);
   }

@@ -15,6 +15,7 @@ function schedulerFixture(hostCount: number) {
     hostCount: () => hostCount,
     reconcileEarly(key) {
       if (key === "broken/app") throw new Error("planning failed");
+      state.nowMs += 5;
       scheduler.addToBatch(key);
     },
     publish: (key) => calls.push(`publish ${key}`),
@@ -123,13 +124,13 @@ test("an expedited Gslb is published during the pause, unless it is throttled or
   assert.deepEqual(calls, ["publish tenant/a", "publish demo/app"]);
 });
 
-test("one pause reconciles at most 8 expedited Gslbs", async () => {
+test("one pause spends at most 30 ms on expedited Gslbs", async () => {
   const { scheduler, calls } = pausedFixture();
   for (let at = 0; at < 20; at++) {
     scheduler.expedite(`team${at}/app`);
     await setImmediate();
   }
-  assert.equal(calls.length, 8);
+  assert.equal(calls.length, 6);
 });
 
 test("a Gslb that is expedited during a batch follows it, unless the batch includes it", async () => {

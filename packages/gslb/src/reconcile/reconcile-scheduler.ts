@@ -15,8 +15,10 @@ const batchMsMax = 10;
 const throttleMsPerHost = 0.5;
 /** The first hosts add no delay, so a typical Gslb follows every change immediately. */
 export const unthrottledHosts = 20;
-/** How many expedited Gslbs can wait, and how many one pause reconciles. It is small because each is planned twice. */
+/** How many expedited Gslbs can wait. It is small because each is planned twice. */
 const expeditedMax = 8;
+/** The time that one pause may spend on them. Each counts as at least 1 ms. */
+const expeditedMsMax = 30;
 
 type SchedulerClock = Pick<Clock, "monotonicMs" | "sleep" | "garbageCollection">;
 
@@ -44,8 +46,8 @@ export class ReconcileScheduler {
   #busyMs = 0;
   /** At most one key per namespace, oldest first. */
   readonly #expedited = new Map<string, string>();
-  /** How many more of them the current pause may reconcile. It is 0 during a batch. */
-  #expeditedLeft = 0;
+  /** How much longer the current pause may spend on them. It is 0 during a batch. */
+  #expeditedMsLeft = 0;
   /** Earliest next reconcile per Gslb, in monotonic milliseconds. Has an entry for every Gslb that was reconciled. */
   readonly #notBeforeMs = new Map<string, number>();
 
@@ -89,26 +91,27 @@ export class ReconcileScheduler {
 
   #runExpedited(): void {
     const [key] = this.#expedited.values();
-    if (key === undefined || this.#expeditedLeft === 0) return;
+    if (key === undefined || this.#expeditedMsLeft <= 0) return;
     this.#expedited.delete(namespaceOf(key));
-    this.#expeditedLeft -= 1;
+    const startMs = this.#clock.monotonicMs();
     try {
       if (this.#delayMs(key) <= 0) this.#options.reconcileEarly(key);
+      this.publishBatch();
     } catch {
       // The Gslb is still queued, and the controller logs and retries that reconcile.
     }
-    this.publishBatch();
+    this.#expeditedMsLeft -= Math.max(1, this.#clock.monotonicMs() - startMs);
     // The zone is updated in a microtask too, so it does not wait for the next Gslb.
     queueMicrotask(() => this.#runExpedited());
   }
 
   async #pause(): Promise<void> {
     this.#busyMs = 0;
-    this.#expeditedLeft = expeditedMax;
+    this.#expeditedMsLeft = expeditedMsMax;
     this.#runExpedited();
     // Any queued Gslb may be failing over, so batches share the thread with a garbage collection instead of waiting for it.
     await this.#clock.sleep(this.#clock.garbageCollection?.() === undefined ? 0 : batchMsMax);
-    this.#expeditedLeft = 0;
+    this.#expeditedMsLeft = 0;
   }
 
   addToBatch(key: string): void {
