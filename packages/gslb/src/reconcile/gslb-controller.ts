@@ -189,7 +189,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       controller: this.controller,
       slices: this.slices,
       slicing: this.#slicing,
-      plans: this.#plans,
+      claims: this.claims,
       trackedHosts: this.#trackedHosts,
       scheduler: this.#scheduler,
       exists: (key) => this.#activeGslb(key) !== undefined,
@@ -237,6 +237,11 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   enqueueEdited(key: string): void {
     this.#order.enqueueEdited(key);
     this.#expedite(key);
+  }
+
+  /** Call it before enqueuing a Gslb that may have new hosts. The latest ones go before a Gslb that gives up a host. */
+  addClaimant(key: string): void {
+    this.#order.addClaimant(key);
   }
 
   /** Enqueues the Gslb that owns a host, and returns its key. */
@@ -391,7 +396,8 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     let admitted = yield* resolve();
     if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
     const wait = this.#releases.delayRelease(key, hostsOf(serversOf(admitted.gslb, admitted.resolved)));
-    if (wait === "requeued") return;
+    // It may also be the next owner of a host, so it claims its new ones now.
+    if (wait === "requeued") return this.#claim(admitted, this.claims.ownedBy(key));
     if (wait === "slices") yield;
     // An object that was read in an earlier slice, and was no dependency yet, may have changed without a trigger.
     const isUntracked = ({ resolved }: ResolvedGslb): boolean =>
@@ -402,7 +408,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       if (admitted === undefined) return this.controller.enqueueAfter(key, slotRetryMs);
       if (isUntracked(admitted)) this.controller.enqueue(key);
     }
-    this.#order.clearMovedToBack(key);
+    this.#order.onClaimsReplaced(key);
     this.#claim(admitted);
     const hostCount = serversOf(admitted.gslb, admitted.resolved).length;
     // Throttle before planning, so that a failing Gslb is throttled too.
@@ -551,14 +557,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return isDeleted && this.#options.cache.endpoints.lister.get(key) === undefined ? undefined : gslb;
   }
 
-  /** Records a Gslb's host claims and dependencies. */
-  #claim({ gslb, resolved }: ResolvedGslb): void {
+  /** Records a Gslb's host claims and dependencies. It also goes on claiming the hosts in `kept`. */
+  #claim({ gslb, resolved }: ResolvedGslb, kept: readonly string[] = []): void {
     this.#indexDependencies(gslb, resolved);
     const affected = this.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
       isCanary: resolved.outcome.kind === "resolved" && resolved.outcome.isCanary === true,
       ...(graceOf(gslb) && { isDeleted: true }),
-      hosts: hostsOf(serversOf(gslb, resolved)),
+      hosts: hostsOf(serversOf(gslb, resolved)).concat(kept),
       held: hostsOf((gslb.status ?? this.#latest(gslb)?.plan.status)?.servers ?? []),
     });
     this.#replan(affected);
@@ -631,7 +637,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #forget(key: string): void {
     this.slices.cancel(key);
     this.#interrupted.delete(key);
-    this.#order.clearMovedToBack(key);
+    this.#order.onClaimsReplaced(key);
     this.decoded.release(key);
     this.#options.observer?.onDeleted(key);
     this.#releaseHosts(key);

@@ -75,6 +75,13 @@ export class HostClaims {
     return this.#claimants.get(canonicalName(host))?.[0]?.key;
   }
 
+  /** The hosts that a Gslb owns, in canonical form. */
+  ownedBy(key: string): readonly string[] {
+    return [...(this.#claims.get(key)?.hosts ?? [])].filter(
+      (host) => this.#claimants.get(host)?.[0]?.key === key,
+    );
+  }
+
   /** All hosts that are claimed, sorted. */
   get hosts(): readonly string[] {
     return [...this.#claimants.keys()].sort();

@@ -1,10 +1,11 @@
 import type { Controller } from "@meridian/controller";
+import { canonicalName } from "../names/dns-name.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import type { Steps } from "../tasks/steps.ts";
+import type { HostClaims } from "./host-claims.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
 import type { ReconcileOrder } from "./reconcile-order.ts";
 import type { ReconcileScheduler } from "./reconcile-scheduler.ts";
-import type { ServedPlans } from "./served-plans.ts";
 import type { TrackedHosts } from "./tracked-hosts.ts";
 
 export interface HostReleasesOptions {
@@ -12,7 +13,7 @@ export interface HostReleasesOptions {
   readonly order: ReconcileOrder;
   readonly slices: SlicedWork;
   readonly slicing: PlanSlicing;
-  readonly plans: ServedPlans;
+  readonly claims: HostClaims;
   readonly trackedHosts: TrackedHosts;
   readonly scheduler: ReconcileScheduler;
   readonly exists: (key: string) => boolean;
@@ -38,7 +39,7 @@ export class HostReleases {
     const { controller, order, slices } = this.#options;
     const mayRequeue = !order.isMovedToBack(key) && controller.counts.queued > 0;
     const hasSlicesAhead = !slices.has(key) && slices.isBusyWithNamespaceOf(key);
-    if (!(mayRequeue || hasSlicesAhead) || !this.#givesUpHost(key, new Set(keptHosts))) return undefined;
+    if (!(mayRequeue || hasSlicesAhead) || !this.#givesUpHost(key, keptHosts)) return undefined;
     if (!mayRequeue) return "slices";
     order.moveToBack(key);
     return "requeued";
@@ -54,8 +55,9 @@ export class HostReleases {
     else if (!slices.has(job)) slices.start(job, this.#forgetUnlessRecreated(key));
   }
 
-  #givesUpHost(key: string, kept: ReadonlySet<string>): boolean {
-    return this.#options.plans.get(key)?.plan.hosts.some(({ host }) => !kept.has(host)) === true;
+  #givesUpHost(key: string, keptHosts: readonly string[]): boolean {
+    const kept = new Set(keptHosts.map(canonicalName));
+    return this.#options.claims.ownedBy(key).some((host) => !kept.has(host));
   }
 
   #isLarge(key: string): boolean {

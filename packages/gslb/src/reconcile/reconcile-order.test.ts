@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { InformerHandler } from "@meridian/controller";
 import { Simulation } from "@meridian/runtime/sim";
+import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { GslbController } from "./gslb-controller.ts";
+import { watchCluster } from "./triggers.ts";
 import { controllerFixture, echo, gslbOf, gslbWith, hostOf } from "../testdata/controller-fixture.ts";
 
 /** The hosts in the order of their decisions, after a change in the fleet that outdates 61 Gslbs. */
@@ -214,3 +217,91 @@ for (const [how, enqueue] of Object.entries(moves))
       await simulation.complete(running);
       assert.deepEqual([...owners], ["demo/a", "demo/b"]);
     });
+
+for (const isNew of [false, true])
+  test(`a host that moves to ${isNew ? "a new Gslb" : "an Ingress"} in a busy namespace is never unowned`, async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+    const busy = Array.from({ length: 300 }, (_, at) => `busy/app${at}`);
+    if (!isNew) busy.push("busy/next");
+    const stored = new Map(["demo/a", ...busy].map((key) => [key, gslbOf(key)]));
+    const owners = new Set<string | undefined>();
+    const gslbs = controllerFixture(runtime, {
+      cached: (key) => stored.get(key)!,
+      updateStatus: echo,
+      onPlan() {},
+      onDecide: () => void owners.add(gslbs.claims.holder(hostOf("demo/a"))),
+    });
+    const handlers: Record<string, InformerHandler> = {};
+    const informers = ["gslbs", "endpoints", "ingresses", "services", "slices", "zones", "optional"].map(
+      (name) =>
+        [
+          name,
+          { addHandler: (added: InformerHandler) => (handlers[name] = added), onChange() {}, onState() {} },
+        ] as const,
+    );
+    watchCluster({ cache: Object.fromEntries(informers), gslbs } as never, async () => {});
+    const stop = new AbortController();
+    const running = gslbs.run(stop.signal);
+    for (const key of stored.keys()) gslbs.controller.enqueue(key);
+    await simulation.complete(runtime.clock.sleep(100));
+
+    for (const key of busy) gslbs.enqueueUrgent(key);
+    const old = gslbOf("busy/next");
+    const next = { ...gslbOf("demo/a"), metadata: { ...old.metadata, generation: 1 } };
+    stored.set("busy/next", next);
+    if (isNew) void handlers["gslbs"]!.onAdd!(next, { initial: false });
+    else
+      void handlers["ingresses"]!.onUpdate!(embeddedIngress(old), embeddedIngress(next), { resync: false });
+    stored.delete("demo/a");
+    gslbs.controller.enqueue("demo/a");
+    await simulation.complete(runtime.clock.sleep(100));
+    stop.abort();
+    await simulation.complete(running);
+    assert.deepEqual([...owners], ["demo/a", "busy/next"]);
+  });
+
+/** Each edit is a Gslb and its hosts. The edits of one step are delivered together, between two batches. */
+for (const [when, steps] of Object.entries({
+  "the next owner is waiting to give up a host": [["busy/b"], ["busy/b h", "demo/a x"]],
+  "its owner is waiting to give up another": [["demo/a h"], ["busy/b b h", "demo/a"]],
+  "it moves again before it is planned": [
+    ["other/c h", "demo/a x"],
+    ["busy/b b h", "other/c"],
+  ],
+}))
+  test(`a moved host is never unowned, although ${when}`, async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
+    const sleep = runtime.clock.sleep.bind(runtime.clock);
+    runtime.clock.sleep = (ms, signal) => sleep(ms || 10, signal);
+    const stored = new Map<string, ReturnType<typeof gslbOf>>();
+    const owners: (string | undefined)[] = [];
+    const gslbs = controllerFixture(runtime, {
+      cached: (key) => stored.get(key) ?? gslbOf(key),
+      updateStatus: echo,
+      onPlan() {},
+      onDecide: () => void owners.push(gslbs.claims.holder("h.cloud.example.com")),
+    });
+    const edit = (text: string): void => {
+      const [key = "", ...labels] = text.split(" ");
+      const rules = labels.map((label) => ({ host: `${label}.cloud.example.com`, http: { paths: [] } }));
+      stored.set(key, { ...gslbOf(key), spec: { strategy: { type: "roundRobin" }, ingress: { rules } } });
+      gslbs.addClaimant(key);
+      gslbs.enqueueEdited(key);
+    };
+    const stop = new AbortController();
+    const running = gslbs.run(stop.signal);
+    ["demo/a h x", "busy/b b", "other/c c"].forEach(edit);
+    await simulation.complete(sleep(100));
+    for (let at = 0; at < 300; at++)
+      for (const key of [keyOf(at), `busy/b${at}`]) gslbs.controller.enqueue(key);
+    for (const edits of steps) {
+      edits.forEach(edit);
+      await simulation.complete(sleep(5));
+    }
+    await simulation.complete(sleep(200));
+    stop.abort();
+    await simulation.complete(running);
+    assert.deepEqual([owners.includes(undefined), owners.at(-1)], [false, "busy/b"]);
+  });

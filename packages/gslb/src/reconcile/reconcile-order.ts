@@ -7,6 +7,8 @@ import { OutdatedAnswers } from "./outdated-answers.ts";
 /** Everything else has the default priority, 0. */
 const promoted = { priority: 1 };
 const demoted = { priority: -1 };
+/** The removal of a host waits for at most this many possible next owners, so that another namespace's bulk change cannot hold it up. */
+const claimantsMax = 64;
 
 /** Orders the Gslb controller's work queue, so that a failover does not wait for one reconcile of every namespace. */
 export class ReconcileOrder {
@@ -14,7 +16,9 @@ export class ReconcileOrder {
   readonly #queue: Pick<Controller, "enqueue" | "enqueueAfter">;
   readonly #demoted = new Set<string>();
   readonly #movedToBack = new Set<string>();
-  /** Still queued, so `moveToBack` does not change their places. */
+  /** The Gslbs that may be the next owner of a host, in the order of their latest changes. */
+  readonly #claimants = new Set<string>();
+  /** Gslbs that were reconciled while still queued. `moveToBack` cannot move them until they are taken. */
   readonly #reconciledEarly = new Set<string>();
   /** The flows of the Gslbs that may be failing over, from when they leave the queue until their planning starts. */
   readonly #takenFlows = new Map<string, string>();
@@ -49,12 +53,13 @@ export class ReconcileOrder {
     else this.#queue.enqueueAfter(key, ms);
   }
 
-  /** Requeues the Gslb that is being reconciled behind the others. It is not promoted until `clearMovedToBack`. */
+  /** Requeues the Gslb that is being reconciled behind the others. No failover promotes it until its claims are replaced. */
   moveToBack(key: string): void {
     // Any demoted Gslb may be the next owner of its host, so they all get the default priority back.
     for (const other of this.#demoted) this.#queue.enqueue(other);
     this.#demoted.clear();
     this.#movedToBack.add(key);
+    this.#promoteClaimants(key);
     this.#queue.enqueue(key);
   }
 
@@ -62,7 +67,18 @@ export class ReconcileOrder {
     return this.#movedToBack.has(key);
   }
 
-  clearMovedToBack(key: string): void {
+  /** Records that a queued Gslb may have new hosts. */
+  addClaimant(key: string): void {
+    // This change may give up another host, and a Gslb is moved to the back only once.
+    if (this.isMovedToBack(key)) this.#promoteClaimants(key);
+    this.#claimants.delete(key);
+    this.#claimants.add(key);
+    const [oldest] = this.#claimants;
+    if (this.#claimants.size > claimantsMax) this.#claimants.delete(oldest!);
+  }
+
+  onClaimsReplaced(key: string): void {
+    this.#claimants.delete(key);
     this.#movedToBack.delete(key);
   }
 
@@ -76,7 +92,7 @@ export class ReconcileOrder {
     if (flow !== undefined) this.#takenFlows.set(key, flow);
     this.outdated.delete(key);
     this.#demoted.delete(key);
-    if (this.#reconciledEarly.delete(key)) this.clearMovedToBack(key);
+    if (this.#reconciledEarly.delete(key)) this.#movedToBack.delete(key);
     const next = this.outdated.nextToPromote(key);
     if (next !== undefined && !this.isMovedToBack(next)) this.#queue.enqueue(next, promoted);
   }
@@ -87,6 +103,12 @@ export class ReconcileOrder {
 
   stop(): void {
     this.#retries.stop();
+  }
+
+  /** The queue is round robin by namespace, so even a Gslb at the back would overtake most of a busy namespace. */
+  #promoteClaimants(releasing: string): void {
+    for (const key of this.#claimants) if (key !== releasing) this.#queue.enqueue(key, promoted);
+    this.#claimants.clear();
   }
 
   #enqueueIn(flow: string, key: string): void {

@@ -24,6 +24,9 @@ import { FanOut } from "./fan-out.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
 
+/** If an object has more readers, they do not count as claimants, because they would displace the likely ones. */
+const claimingReadersMax = 16;
+
 export interface TriggerTargets {
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;
@@ -62,6 +65,7 @@ function onEveryChange<T>(changed: (old: T | undefined, now: T | undefined) => v
 function watchGslbs({ cache, gslbs }: TriggerTargets): void {
   const changed = (old: Gslb | undefined, gslb: Gslb | undefined): void => {
     const key = objectKey((gslb ?? old)!.metadata);
+    if (gslb !== undefined && old?.metadata.generation !== gslb.metadata.generation) gslbs.addClaimant(key);
     if (old === undefined || gslb === undefined) return gslbs.controller.enqueue(key);
     gslbs.decoded.keep(key, { gslb });
     // A new primary or a drain annotation is a manual failover.
@@ -75,7 +79,13 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
     else gslbs.enqueueEdited(key);
   };
   // By key, because `onMerge` cannot decode a large status in slices.
-  cache.gslbs.addHandler({ ...onEveryChange(changed), onMerge: ({ key }) => gslbs.controller.enqueue(key) });
+  cache.gslbs.addHandler({
+    ...onEveryChange(changed),
+    onMerge({ key }) {
+      gslbs.addClaimant(key);
+      gslbs.controller.enqueue(key);
+    },
+  });
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
@@ -151,6 +161,9 @@ function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const owners = new Set(isSame ? [] : [old, now].flatMap(gslbOwners));
     const readers = [...gslbs.index.ofChange(kind, { old, now, isSame }), owners];
+    for (const group of readers)
+      if (now !== undefined && group.size <= claimingReadersMax)
+        for (const key of group) gslbs.addClaimant(key);
     // A change to a Service or a status can be a failover, and so can a deletion.
     const isStatusChange =
       !isSame && old !== undefined && old.metadata.generation === now?.metadata.generation;
