@@ -75,6 +75,37 @@ test("a second NOTIFY for a serial that is being polled does not query the hosts
   assert.equal(sent.length, 2 * hosts.length + 2, "A and AAAA for each host, and two serial checks");
 });
 
+for (const lagMs of [100, 5_000])
+  test(`hosts that a replica answered ${lagMs} ms before it caught up are queried again`, async () => {
+    const harness = openPeerHarness([app], { periodMs: 1e9 });
+    const peer = await startPeer(harness, {});
+    harness.session.setServers([peerServer]);
+    await harness.advance(10_000);
+    // The serial comes from one replica, and the targets from another that lags behind it.
+    peer.publish(new Map([[app, ["192.0.2.1"]]]));
+    harness.session.handleNotify({ serial: peer.serial });
+    await harness.advance(lagMs);
+    assert.equal(harness.seen(app), "fresh 192.0.2.1");
+    peer.authority.zone(zoneName)!.replace(new Map([[`localtargets-${app}`, []]]));
+    harness.session.handleNotify({ serial: peer.serial });
+    await harness.advance(1_000);
+    assert.equal(harness.seen(app), "empty");
+  });
+
+test("a flood of NOTIFYs for one serial queries each host five times", async () => {
+  const harness = openPeerHarness([app], { periodMs: 1e9 });
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  await harness.advance(10_000);
+  harness.packets.length = 0;
+  for (let count = 0; count < 20; count++) {
+    harness.session.handleNotify({ serial: peer.serial });
+    await harness.advance(1_100);
+  }
+  const sent = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
+  assert.equal(sent.length, 2 * 5 + 20, "A and AAAA for each poll, and a serial check for each NOTIFY");
+});
+
 test("each host is queried once per interval, and the queries are spread over it", async () => {
   const hosts = hostNames(600);
   const harness = openPeerHarness(hosts);

@@ -236,6 +236,7 @@ export class PeerSession {
   }: { readonly isAuthenticated?: boolean; readonly serial?: number | undefined } = {}): void {
     if (isAuthenticated) this.#dispatch({ seen: "signed notify" });
     if (isAuthenticated && serial !== undefined) this.#transfer.expectSerial(serial);
+    if (serial !== undefined) this.#fetcher.onNotifiedSerial(serial);
     this.#fetcher.checkSoon({ isAuthenticated });
   }
 

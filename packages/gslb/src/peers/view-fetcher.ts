@@ -18,6 +18,21 @@ export interface CopiedAnswer {
   readonly keeper: string;
 }
 
+/** An unsigned NOTIFY can be forged, so it repeats a poll only until a serial has had this many. */
+const pollsPerSerialMax = 5;
+
+/** The latest poll of all hosts that a serial check has started. */
+interface SerialPoll {
+  readonly serial: number;
+  /** The number of polls for this serial, including this one. */
+  readonly count: number;
+  readonly startedAtMs: number;
+  /** Set until the poll ends. Resolves to whether every query was answered. */
+  running: Promise<boolean> | undefined;
+  /** Whether another NOTIFY for the serial has arrived since the poll started. */
+  isOutdated: boolean;
+}
+
 /**
  * Decides when and how a peer's view is fetched.
  *
@@ -33,8 +48,7 @@ export class ViewFetcher {
   readonly #pollNow = new Wakeup();
   /** New hosts that are queried together in the next microtask. */
   readonly #newHosts = new Set<string>();
-  /** The running poll of all hosts for a new serial. */
-  #serialPoll: { readonly serial: number; readonly isComplete: Promise<boolean> } | undefined;
+  #serialPoll: SerialPoll | undefined;
 
   constructor(context: SessionContext, checker: SerialChecker) {
     const { runtime, options, tasks, dnsClient, transfer, recorder, state, dispatch } = context;
@@ -76,6 +90,14 @@ export class ViewFetcher {
   /** Schedules a serial check, throttled as for a NOTIFY. */
   checkSoon({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
     this.#notifyThrottle.trigger({ isAuthenticated });
+  }
+
+  /** Each of the peer's replicas sends a NOTIFY when it reaches a serial. Until then, it may have given a poll outdated answers. */
+  onNotifiedSerial(serial: number): void {
+    const { runtime, options } = this.#context;
+    const poll = this.#serialPoll;
+    if (poll?.serial !== serial || poll.count >= pollsPerSerialMax) return;
+    if (runtime.clock.monotonicMs() - poll.startedAtMs < options.periodMs) poll.isOutdated = true;
   }
 
   /** See `PeerSession.fetchHost`. */
@@ -195,27 +217,35 @@ export class ViewFetcher {
     }
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();
-    if (check.serial === state().polledSerial && isReachable(reachability)) return;
+    const isPolled = check.serial === state().polledSerial && this.#serialPoll?.isOutdated !== true;
+    if (isPolled && isReachable(reachability)) return;
     await this.#pollSerial(check.serial);
   }
 
-  /** Each replica's NOTIFY and the next heartbeat all report the same serial, often before its poll has ended. */
+  /** A heartbeat often reports a serial before the poll that its NOTIFY started has ended. */
   async #pollSerial(serial: number): Promise<void> {
-    const { options, dispatch } = this.#context;
-    const running = this.#serialPoll;
+    const { runtime, options, dispatch } = this.#context;
+    const last = this.#serialPoll?.serial === serial ? this.#serialPoll : undefined;
     // If no host is answered, that poll may only be waiting for its timeouts.
     const isAnswering = options.views.linkOf(options.zone, options.geoTag)?.reachability === "reachable";
-    if (running?.serial === serial && isAnswering) {
-      if (await running.isComplete) return;
+    if (last?.running !== undefined && !last.isOutdated && isAnswering) {
+      if (await last.running) return;
       // Some queries failed, but another poll has started meanwhile.
-      if (this.#serialPoll !== undefined) return;
+      if (this.#serialPoll !== last) return;
     }
     options.onEvent?.("hostPoll");
-    const poll = (this.#serialPoll = { serial, isComplete: this.#queryAllHosts() });
+    const poll: SerialPoll = {
+      serial,
+      count: (last?.count ?? 0) + 1,
+      startedAtMs: runtime.clock.monotonicMs(),
+      running: this.#queryAllHosts(),
+      isOutdated: false,
+    };
+    this.#serialPoll = poll;
     try {
-      if (await poll.isComplete) dispatch({ seen: "all hosts polled", serial });
+      if (await poll.running) dispatch({ seen: "all hosts polled", serial });
     } finally {
-      if (this.#serialPoll === poll) this.#serialPoll = undefined;
+      poll.running = undefined;
     }
   }
 
