@@ -13,7 +13,7 @@ import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
 import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
-import { hostsIn } from "../src/text/stored-messages.ts";
+import { hostsIn, rejectedHostsIn } from "../src/text/stored-messages.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
@@ -180,6 +180,11 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
       ? []
       : [{ gslb, type: "Healthy", status: "False", reason: "Unhealthy", message, hosts: unhealthy }];
   }
+  const affectedHosts = (type: string, message: string): readonly string[] => {
+    if (type === "AnswersAgree") return hostsIn(message, hosts);
+    const named = type === "Accepted" ? rejectedHostsIn(message) : type === "Healthy" ? unhealthy : [];
+    return named.length > 0 ? named : hosts;
+  };
   return status.conditions
     .filter(needsAttention)
     .map(({ type, status: value, reason, message, lastTransitionTime }) => ({
@@ -189,11 +194,6 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
       status: value,
       reason,
       message,
-      hosts:
-        type === "AnswersAgree"
-          ? hostsIn(message, hosts)
-          : type === "Healthy" && unhealthy.length > 0
-            ? unhealthy
-            : hosts,
+      hosts: affectedHosts(type, message),
     }));
 }

@@ -1,3 +1,4 @@
+import { canonicalName } from "../names/dns-name.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
@@ -23,6 +24,14 @@ export function hostsIn(message: string, hosts: readonly string[]): readonly str
   const words = new Set(message.toLowerCase().split(/[\s,;:]+/));
   const named = hosts.filter((host) => words.has(host));
   return named.length === 0 || words.has("more") ? hosts : named;
+}
+
+/** The hosts that an `Accepted` message names as rejected. The Gslb's status does not list them. */
+export function rejectedHostsIn(message: string): readonly string[] {
+  const matches = message.matchAll(
+    /(?:^|; )host (\S+) is (?:invalid|not in a delegated zone|already used|skipped)/g,
+  );
+  return Array.from(matches, ([, host = ""]) => canonicalName(host));
 }
 
 /** The first difference in an `AnswersAgree` message, and its remedy as a sentence. */
