@@ -36,6 +36,11 @@ const cases = [
     expect: { RECONCILE_REQUEUE_SECONDS: "2" },
   },
   {
+    name: "the budget settings are passed on",
+    role: { ...role, operatorSettings: operatorSettings({ MERIDIAN_BUDGET_OBJECT_MIB: "2" }) },
+    expect: { MERIDIAN_BUDGET_OBJECT_MIB: "2" },
+  },
+  {
     name: "a person's own parent takes the place of the playground's",
     role: {
       ...role,
