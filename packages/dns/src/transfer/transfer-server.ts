@@ -63,8 +63,8 @@ const notReady = 14;
 const waitingMax = 1_000;
 /** How long to build messages before yielding to the event loop. */
 const sliceMs = 4;
-/** Condensing an IXFR lets other work run for at most this long, because the client waits for its first message. */
-const condensingMsMax = 250;
+/** Condensing an IXFR gets longer slices after this time, because the client waits for its first message. */
+const condensingDueMs = 250;
 
 /**
  * Serves AXFR (RFC 5936) and IXFR (RFC 1995), one transfer per zone and client at a time. A client that reads nothing
@@ -156,7 +156,7 @@ export class TransferServer {
     { request, release }: { readonly request: VerifiedRequest; readonly release: () => void },
   ): AsyncGenerator<Uint8Array, void, undefined> {
     const clock = this.#clock;
-    const ixfrRecords = await new WorkSlices(clock, condensingMsMax).finish(this.#ixfrRecords(zone, query));
+    const ixfrRecords = await new WorkSlices(clock, condensingDueMs).finish(this.#ixfrRecords(zone, query));
     const snapshot = ixfrRecords === undefined ? zone.snapshot() : undefined;
     const deadline = clock.monotonicMs() + this.#totalMs;
     let open = true;

@@ -2,19 +2,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WorkSlices } from "./work-slices.ts";
 
-test("work yields after each slice, until its time for yielding is over", async () => {
-  let nowMs = 0;
-  const yieldedAtMs: number[] = [];
-  const clock = {
-    now: () => nowMs,
-    monotonicMs: () => nowMs,
-    sleep: async () => void yieldedAtMs.push(nowMs),
-    after: () => () => {},
-  };
-  const slices = new WorkSlices(clock, 12);
-  for (; nowMs < 30; nowMs++) await slices.pause();
-  assert.deepEqual(yieldedAtMs, [5, 10]);
-});
+for (const [name, otherWorkMs, expected] of [
+  ["slices last 5 ms, and 20 ms once the work is overdue", 0, [5, 10, 30, 50, 70, 90, 110, 130]],
+  ["overdue work gets half of a busy event loop", 30, [5, 65, 125]],
+] as const)
+  test(name, async () => {
+    let nowMs = 0;
+    const yieldedAtMs: number[] = [];
+    const clock = {
+      now: () => nowMs,
+      monotonicMs: () => nowMs,
+      async sleep() {
+        yieldedAtMs.push(nowMs);
+        nowMs += otherWorkMs;
+      },
+      after: () => () => {},
+    };
+    const slices = new WorkSlices(clock, 12);
+    for (; nowMs < 140; nowMs++) await slices.pause();
+    assert.deepEqual(yieldedAtMs, expected);
+  });
 
 test("finish yields to the event loop only when the steps take long", async () => {
   const pausesFor = async (stepMs: number) => {

@@ -1,6 +1,7 @@
 import type { Clock } from "@meridian/runtime";
 
 const sliceMs = 5;
+const overdueSliceMs = 20;
 /** Reading the clock costs more than a typical step. */
 const stepsPerClockRead = 64;
 
@@ -9,21 +10,22 @@ export class WorkSlices {
   readonly #clock: Clock;
   #startedMs: number;
   #steps = 0;
-  readonly #lastYieldAtMs: number;
+  /** How long other work ran before the current slice. */
+  #waitedMs = 0;
+  readonly #dueAtMs: number;
 
-  /** @param yieldsForMs after this time the rest of the work runs at once, so that a busy event loop cannot hold it up */
-  constructor(clock: Clock, yieldsForMs: number = Infinity) {
+  /** @param dueInMs after this time, slices last 20 ms or as long as other work ran before them, so that a busy event loop cannot starve them */
+  constructor(clock: Clock, dueInMs: number = Infinity) {
     this.#clock = clock;
     this.#startedMs = clock.monotonicMs();
-    this.#lastYieldAtMs = this.#startedMs + yieldsForMs;
+    this.#dueAtMs = this.#startedMs + dueInMs;
   }
 
   /** Await this after an expensive step. It yields to the event loop if the current slice is used up. */
   pause(): Promise<void> | undefined {
     const nowMs = this.#clock.monotonicMs();
-    return nowMs - this.#startedMs < sliceMs || nowMs > this.#lastYieldAtMs
-      ? undefined
-      : this.#yieldToEventLoop();
+    const lengthMs = nowMs > this.#dueAtMs ? Math.max(overdueSliceMs, this.#waitedMs) : sliceMs;
+    return nowMs - this.#startedMs < lengthMs ? undefined : this.#yieldToEventLoop();
   }
 
   /** Like `pause`, for steps that take microseconds. Checks the clock only on every 64th call. */
@@ -42,7 +44,9 @@ export class WorkSlices {
   }
 
   async #yieldToEventLoop(): Promise<void> {
+    const pausedAtMs = this.#clock.monotonicMs();
     await this.#clock.sleep(0);
     this.#startedMs = this.#clock.monotonicMs();
+    this.#waitedMs = this.#startedMs - pausedAtMs;
   }
 }

@@ -69,8 +69,8 @@ export interface SerialQuery {
 const maxOlderSerialChecks = 3;
 /** The time that a server gets to start a transfer, besides the round trips. */
 const transferStartMs = 100;
-/** A transfer that has arrived yields to other work for this long. After 6 s, a relayed view would count as outdated. */
-const slicedMsMax = 3_000;
+/** A transfer that has arrived gets longer slices after this time. After 6 s, a relayed view would count as outdated. */
+const applyingDueMs = 3_000;
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -426,10 +426,10 @@ export class ViewTransfer {
     const { clock, periodMs, transfers } = this.#options;
     using abort = new ChildAbort(request.signal);
     const cancel = clock.after(periodMs, () => abort.end());
-    let slices = new WorkSlices(clock, slicedMsMax);
+    let slices = new WorkSlices(clock, applyingDueMs);
     const onReceived = async (): Promise<WorkSlices> => {
       cancel();
-      slices = new WorkSlices(clock, slicedMsMax);
+      slices = new WorkSlices(clock, applyingDueMs);
       await received?.waitToConvert();
       return slices;
     };

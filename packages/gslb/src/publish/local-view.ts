@@ -39,8 +39,8 @@ export interface NotifiedPeer {
 
 /** How long the outdated view is still served while the API server does not respond to the write of a new serial. */
 const slowClaimMs = 1_500;
-/** A large publication lets other work run for at most this long, because peers are waiting for it. */
-const slicedMsMax = 250;
+/** A large publication gets longer slices after this time, because peers are waiting for it. */
+const publishingDueMs = 250;
 
 /**
  * Publishes this cluster's view of one zone as `_localtargets.<zone>`, for peers to transfer. It lists the declared
@@ -179,7 +179,7 @@ export class LocalView {
     if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
     const before = this.#zone?.serial;
     const zone = (this.#content ??= this.#newZone());
-    const slices = new WorkSlices(this.#runtime.clock, slicedMsMax);
+    const slices = new WorkSlices(this.#runtime.clock, publishingDueMs);
     const contents = [...changes.values()].flat();
     // The same serial means the same records. Another order of them would make the zone increment its serial.
     if (before !== serial) await slices.finish(zone.replaceInSteps({ contents, problems: [] }, { serial }));
