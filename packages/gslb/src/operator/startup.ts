@@ -211,7 +211,7 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   const { tasks, cache, gslbs, peerOnlyHosts, publisher } = parts;
   const { zones } = parts.delegation;
   parts.instrumentation.watch(cache, gslbs);
-  watchCluster({ tasks, cache, gslbs, zones, publisher }, async () => {
+  watchCluster({ clock: runtime.clock, tasks, cache, gslbs, zones, publisher }, async () => {
     // Delayed, because `kubectl delete` hangs if the object is recreated before it sees the deletion.
     await runtime.clock.sleep(restoreAfterMs, tasks.signal);
     await createZones(runtime, { ...parts, signal: tasks.signal }, options);

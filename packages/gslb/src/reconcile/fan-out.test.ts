@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Simulation } from "@meridian/runtime/sim";
 import { FanOut } from "./fan-out.ts";
 
 test("events that are delivered together enqueue each Gslb of their large groups once", async () => {
@@ -13,4 +14,24 @@ test("events that are delivered together enqueue each Gslb of their large groups
     await Promise.resolve();
     assert.deepEqual(enqueued.splice(0), ["demo/app for demo", ...keys.map((key) => `${key} for tenant`)]);
   }
+});
+
+test("a namespace that keeps changing what 1,000 Gslbs read is throttled, and no other is", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const enqueued: string[] = [];
+  const fanOut = new FanOut((key, namespace) => {
+    if (key === "team0/app") enqueued.push(`${namespace} at ${simulation.nowMs}`);
+  }, clock);
+  const readers = [new Set(Array.from({ length: 1_000 }, (_, at) => `team${at}/app`))];
+  for (const ms of [5, 10, 20, 150, 350]) clock.after(ms, () => fanOut.add(readers, "tenant"));
+  clock.after(30, () => fanOut.add(readers, "proxy"));
+  await simulation.run({ untilMs: 1_000 });
+  assert.deepEqual(enqueued, [
+    "tenant at 5",
+    "proxy at 30",
+    "tenant at 105",
+    "tenant at 205",
+    "tenant at 350",
+  ]);
 });

@@ -8,6 +8,7 @@ import {
   type EndpointSlice,
   type KubeObject,
 } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
@@ -28,6 +29,7 @@ import { sameRelevantFields } from "./relevant-fields.ts";
 const claimingReadersMax = 16;
 
 export interface TriggerTargets {
+  readonly clock: Pick<Clock, "after">;
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;
   readonly gslbs: GslbController;
@@ -46,7 +48,7 @@ export interface TriggerTargets {
 export function watchCluster(targets: TriggerTargets, restoreZones: () => Promise<void>): void {
   watchGslbs(targets);
   watchEndpoints(targets);
-  const urgent = new FanOut((key, namespace) => targets.gslbs.enqueueUrgent(key, namespace));
+  const urgent = new FanOut((key, namespace) => targets.gslbs.enqueueUrgent(key, namespace), targets.clock);
   watchBackends(targets, urgent);
   watchReferences(targets, urgent);
   watchZones(targets, restoreZones);
@@ -114,13 +116,13 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
 }
 
 /** Handles EndpointSlice changes that affect the readiness of their Service. */
-function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
+function watchBackends({ clock, cache, gslbs }: TriggerTargets, urgent: FanOut): void {
   const { index } = gslbs;
   const byShare = new FanOut((key, namespace) => {
     // An unfinished plan may have a newer policy.
     if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent" || gslbs.slices.has(key))
       gslbs.enqueueUrgent(key, namespace);
-  });
+  }, clock);
   const serviceOf = (slice: EndpointSlice | undefined): string | undefined =>
     slice && serviceKeyOf(slice)?.[0];
   const changed = (old: EndpointSlice | undefined, slice: EndpointSlice | undefined): void => {
@@ -151,12 +153,12 @@ function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
   return (slice.endpoints ?? []).length > 0 ? "unready" : "empty";
 }
 
-function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut): void {
+function watchReferences({ clock, cache, gslbs, zones }: TriggerTargets, urgent: FanOut): void {
   const enqueue = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
-  const created = new FanOut((key) => gslbs.controller.enqueue(key));
-  const edited = new FanOut((key) => gslbs.enqueueEdited(key));
+  const created = new FanOut((key) => gslbs.controller.enqueue(key), clock);
+  const edited = new FanOut((key) => gslbs.enqueueEdited(key), clock);
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const owners = new Set(isSame ? [] : [old, now].flatMap(gslbOwners));

@@ -119,7 +119,10 @@ export function createGslbFixture(): GslbFixture {
       await api.clock.outcome(cache.start(tasks));
       await api.clock.outcome(registerInitialClaims(cache, gslbs));
       const zones = { enqueueAll() {}, controller: { enqueue() {} } };
-      watchCluster({ tasks, cache, gslbs, zones, publisher: { touch() {}, enqueue() {} } }, async () => {});
+      watchCluster(
+        { clock: api.clock, tasks, cache, gslbs, zones, publisher: { touch() {}, enqueue() {} } },
+        async () => {},
+      );
       for (const gslb of cache.gslbs.lister.keys()) gslbs.controller.enqueue(gslb);
       tasks.start("gslbs", (signal) => gslbs.run(signal));
       await api.clock.advance(1000);
