@@ -36,8 +36,8 @@ interface ViewEntry {
 
 /** A view before and after an answer, cached for the next host. */
 interface Transition {
-  readonly from: ViewEntry;
-  readonly answer: PeerAnswer;
+  from: ViewEntry;
+  answer: PeerAnswer;
   readonly to: ViewEntry;
   readonly isChange: boolean;
 }
@@ -219,6 +219,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
           !deepEqual(slot.last.answer, answer)
         )
           slot.last = this.#transition(from, answer, { zone, order });
+        // The next host probably has these very objects, which compare faster than equal ones.
+        slot.last.from = from;
+        slot.last.answer = answer;
         const { to, isChange } = slot.last;
         entry.views.set(slot.id, to);
         if (from.view.state !== to.view.state) {

@@ -45,7 +45,7 @@ interface DeletedGslbs {
 
 /** What the budget knows about one informer's objects. */
 interface Tracked {
-  readonly informer: Pick<Informer, "type" | "evict" | "fetchOmitted"> & {
+  readonly informer: Pick<Informer, "type" | "hasSynced" | "evict" | "fetchOmitted"> & {
     readonly lister: Pick<Informer["lister"], "has">;
   };
   readonly demands: Map<string, CacheDemand>;
@@ -63,8 +63,11 @@ interface Tracked {
 
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
 const settleMs = 5_000;
-/** It runs at once if the caches grow by this part of the limit meanwhile. */
-const slackShare = 1 / 8;
+/**
+ * It runs at once if the caches grow by this part of the limit meanwhile. That much may then be evicted, and after the first
+ * list, watch events wait for the evictions.
+ */
+const slackShare = { firstList: 1 / 8, later: 1 / 64 };
 /**
  * A list of all namespaces is costly for the API server, so the interval doubles while lists keep being needed. Many new Gslbs
  * need a few in a row, because each one that is served makes room for more.
@@ -146,6 +149,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const { exemptNamespace, limits } = this.#options;
     const tracked = this.#track({
       type: gslbType,
+      hasSynced: false,
       lister: { has: () => true },
       evict(key) {
         log.warn("a deleted Gslb exceeds the cache budget, so its grace period ends", { gslb: key });
@@ -218,7 +222,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       this.#grownBytes += demand.bytes - cachedBytes;
     }
     this.#onChange();
-    if (this.#isOutdated && this.#grownBytes > slackShare * this.#options.limits.cacheBytes) this.#allocate();
+    const share = tracked.informer.hasSynced ? slackShare.later : slackShare.firstList;
+    if (this.#isOutdated && this.#grownBytes > share * this.#options.limits.cacheBytes) this.#allocate();
     return !tracked.omitted.has(key);
   }
 
@@ -232,7 +237,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.isIncomplete = false;
     tracked.cancelFetch?.();
     // An object may have got room after the list had passed it.
-    if (tracked.omitted.size > 0) this.#enforce(tracked);
+    this.#fetchIfRoom(tracked);
   }
 
   #forget(tracked: Tracked, key: string): void {
@@ -276,8 +281,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const before = this.#cutoffs;
     this.#used = this.#accounts.usedKeys();
     const limitBytes = this.#limitBytes;
-    this.#cutoffs = allocateCache(this.#accounts.namespaces(), { limitBytes, used: this.#used });
-    for (const tracked of this.#tracked.values()) this.#enforce(tracked);
+    const namespaces = this.#accounts.namespaces();
+    this.#cutoffs = allocateCache(namespaces, { limitBytes, used: this.#used });
+    for (const [namespace, { firstOmitted }] of this.#cutoffs)
+      for (const demand of namespaces.get(namespace)!.demands)
+        if (byPrecedence(demand, firstOmitted, this.#used) >= 0)
+          this.#omit(this.#trackedOf(demand), demand.key);
+    for (const tracked of this.#tracked.values()) this.#fetchIfRoom(tracked);
     for (const namespace of before.keys())
       if (!this.#cutoffs.has(namespace))
         this.#runtime.log.info("a namespace fits the cache budget again", { namespace });
@@ -285,11 +295,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       if (!before.has(namespace)) this.#report(firstOmitted);
   }
 
-  #enforce(tracked: Tracked): void {
-    for (const [key, demand] of tracked.demands) {
-      if (!this.#fits(demand)) this.#omit(tracked, key);
-      else if (tracked.omitted.has(key) && !tracked.isIncomplete) this.#scheduleFetch(tracked);
-    }
+  #trackedOf(demand: CacheDemand): Tracked {
+    return [...this.#tracked.values()].find(({ demands }) => demands.get(demand.key) === demand)!;
+  }
+
+  #fetchIfRoom(tracked: Tracked): void {
+    const { isIncomplete, omitted, demands } = tracked;
+    if (!isIncomplete && [...omitted].some((key) => this.#fits(demands.get(key)!)))
+      this.#scheduleFetch(tracked);
   }
 
   #scheduleFetch(tracked: Tracked): void {
@@ -325,7 +338,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #report(demand: CacheDemand): void {
     const { kind, key } = demand;
     const message = this.#describe(kind, key);
-    const { informer } = [...this.#tracked.values()].find(({ demands }) => demands.get(key) === demand)!;
+    const { informer } = this.#trackedOf(demand);
     const object = { apiVersion: apiVersionOf(informer.type), kind, metadata: parseObjectKey(key) };
     this.#runtime.log.warn("a namespace exceeds the cache budget", { problem: message });
     this.#options.events.record(object, { type: "Warning", reason: "OverBudget", message });
