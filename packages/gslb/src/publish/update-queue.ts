@@ -22,6 +22,16 @@ export class UpdateQueue {
     this.#byFlow.set(flow, (this.#byFlow.get(flow) ?? new Set<string>()).add(key));
   }
 
+  delete(key: string, flow: string): void {
+    const keys = this.#byFlow.get(flow);
+    if (keys?.delete(key) === true && keys.size === 0) this.#byFlow.delete(flow);
+  }
+
+  hasFlowSmallerThan(size: number): boolean {
+    for (const keys of this.#byFlow.values()) if (keys.size < size) return true;
+    return false;
+  }
+
   take(): QueuedKey | undefined {
     for (const [flow, keys] of this.#byFlow)
       for (const key of keys) {

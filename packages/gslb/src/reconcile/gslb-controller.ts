@@ -4,11 +4,11 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { serversOf, type GslbAdmission, type OverBudget } from "../budget/gslb-admission.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
-import { areSameRecords, comparePlans } from "../decide/cluster-change.ts";
+import { comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { planInSteps, replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
+import { planInSteps, type PlanOptions } from "../decide/plan-gslb.ts";
 import type { LatestPlan } from "../decide/record-decisions.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import {
@@ -37,6 +37,7 @@ import { namespaceOf } from "../tasks/namespace-of.ts";
 import { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { DecodedObjects } from "./decoded-objects.ts";
+import { EarlyAnswers } from "./early-answers.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { HostClaims } from "./host-claims.ts";
 import { HostReleases } from "./host-releases.ts";
@@ -133,6 +134,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #timers: KeyTimers;
   readonly #releases: HostReleases;
   readonly #slots = new ResolutionSlots();
+  readonly #early: EarlyAnswers;
   readonly #order: ReconcileOrder;
   /** The Gslbs whose sliced plan was cancelled. Their next plan is never cancelled, so that churn cannot starve them. */
   readonly #interrupted = new Set<string>();
@@ -167,13 +169,14 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     this.#trackedHosts = new TrackedHosts(options.peers, this.claims);
     this.#scheduler = new ReconcileScheduler(runtime.clock, {
       isQueueEmpty,
+      hasWaitingFailover: () => this.#order.outdated.hasWaitingFailover,
       enqueueAfter: (key, ms) => this.#order.enqueueAfter(key, ms),
       exists: (key) => this.#activeGslb(key) !== undefined,
       hostCount: (key) => {
         const count = this.#plans.get(key)?.plan.hosts.length ?? 0;
         return this.#slicing.isSliced(count) ? 0 : count;
       },
-      reconcileEarly: (key) => void this.#reconcileEarly(key),
+      reconcileEarly: (key) => void this.#early.reconcile(key),
       publish: (key) => this.emit("records", key),
     });
     this.controller = new Controller(runtime, {
@@ -181,9 +184,21 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       retryMsMax: 30_000,
       meter,
       reconcile: (key) =>
-        this.isInBurst ? this.#answerBurst().then(() => this.#schedule(key)) : this.#schedule(key),
+        this.isInBurst ? this.#early.answerBurst().then(() => this.#schedule(key)) : this.#schedule(key),
     });
     this.#order = new ReconcileOrder(runtime.clock, this.controller);
+    this.#early = new EarlyAnswers({
+      order: this.#order,
+      scheduler: this.#scheduler,
+      slicing: this.#slicing,
+      plans: this.#plans,
+      snapshots: options.snapshots,
+      planOptions: this.#planOptions,
+      observer,
+      reconcile: (key) => this.#reconcile(key),
+      waitsForSlices: (key) => this.#waitsForSlices(key),
+      continueInSlices: (key, steps) => this.slices.start(key, this.#thenPublish(key, steps)),
+    });
     this.#releases = new HostReleases({
       order: this.#order,
       controller: this.controller,
@@ -230,13 +245,13 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
    */
   enqueueUrgent(key: string, namespace: string = namespaceOf(key)): void {
     this.#order.enqueueUrgent(key, namespace);
-    if (namespace === namespaceOf(key)) this.#expedite(key);
+    if (namespace === namespaceOf(key)) this.#early.expedite(key);
   }
 
   /** Enqueues a Gslb whose spec or route has been edited. */
   enqueueEdited(key: string): void {
     this.#order.enqueueEdited(key);
-    this.#expedite(key);
+    this.#early.expedite(key);
   }
 
   /** Call it before enqueuing a Gslb that may have new hosts. The latest ones go before a Gslb that gives up a host. */
@@ -314,54 +329,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   #enqueueOutdated(key: string): void {
     if (this.#plans.latest.has(key)) this.#order.outdated.onFleetChange(key);
     this.controller.enqueue(key);
-    this.#expedite(key);
-  }
-
-  /** Only for a small, served Gslb in a namespace with few changes. For others, the wait is short compared with their own work. */
-  #expedite(key: string): void {
-    if (this.#order.outdated.hasBacklog(namespaceOf(key))) return;
-    const hostCount = this.#plans.get(key)?.plan.hosts.length ?? 0;
-    if (hostCount > 0 && hostCount <= unslicedHostsMax) this.#scheduler.expedite(key);
-  }
-
-  /**
-   * Reconciles a Gslb that stays queued.
-   *
-   * @returns false if it gives up a host, and must wait for the others
-   */
-  #reconcileEarly(key: string): boolean {
-    if (this.#order.isMovedToBack(key)) return false;
-    this.#order.onEarlyReconcile(key);
-    this.#reconcile(key);
-    return !this.#order.isMovedToBack(key);
-  }
-
-  /** Serves new answers for all outdated Gslbs. Their reconciles stay queued, and add the statuses, events and logs. */
-  #answerBurst(): Promise<void> {
-    return this.#order.outdated.answerAll((key, needsReconcile) =>
-      this.#scheduler.run(key, () => {
-        const latest = this.#plans.get(key);
-        // A deleted Gslb's own health depends on its peers.
-        const needsPlan = needsReconcile || graceOf(latest?.gslb) !== undefined;
-        if (needsPlan && this.#reconcileEarly(key)) return;
-        if (latest === undefined || this.#waitsForSlices(key)) return;
-        const isSliced = this.#slicing.isSliced(latest.plan.hosts.length);
-        const answer = this.#answer(key, latest);
-        const steps = isSliced ? answer : this.#slicing.sliceIfLarge(answer, latest.plan.hosts.length);
-        if (isSliced || steps.next().done !== true) this.slices.start(key, this.#thenPublish(key, steps));
-      }),
-    );
-  }
-
-  *#answer(key: string, latest: KnownPlan): Steps {
-    const current = latest.planned;
-    if (current === undefined) return;
-    const snapshot = this.#options.snapshots.ofFleet();
-    const records = yield* replanRecords(latest.plan, { current, snapshot }, this.#planOptions);
-    if (yield* areSameRecords(records, current)) return;
-    yield* this.#plans.prepare(records);
-    this.#options.observer?.onAnswered?.(key);
-    this.#plans.replaceRecords(key, latest, records);
+    this.#early.expedite(key);
   }
 
   #reconcile(key: string): void {

@@ -18,6 +18,11 @@ export class OutdatedAnswers {
     return this.#byFleet.size >= burstSizeMin;
   }
 
+  /** Whether a Gslb waits for more than a bulk change in its own flow: the fleet has changed, or its flow is short. */
+  get hasWaitingFailover(): boolean {
+    return this.#byFleet.size > 0 || this.#queue.hasFlowSmallerThan(burstSizeMin);
+  }
+
   onFleetChange(key: string): void {
     this.#byFleet.add(key);
     this.#queue.add(key);
@@ -45,6 +50,13 @@ export class OutdatedAnswers {
   delete(key: string): void {
     this.#byFleet.delete(key);
     this.#byLocalChange.delete(key);
+  }
+
+  /** Called when a Gslb's local change has been reconciled while it stays queued. It needs no promotion any more. */
+  onLocalChangeReconciled(key: string): void {
+    const flow = this.#byLocalChange.get(key);
+    this.#byLocalChange.delete(key);
+    if (flow !== undefined && !this.#byFleet.has(key)) this.#queue.delete(key, flow);
   }
 
   /**

@@ -99,6 +99,7 @@ export class ReconcileOrder {
 
   onPlanningStarted(key: string): void {
     this.#takenFlows.delete(key);
+    this.outdated.onLocalChangeReconciled(key);
   }
 
   stop(): void {

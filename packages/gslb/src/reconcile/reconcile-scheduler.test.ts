@@ -5,12 +5,13 @@ import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 
 /** A scheduler on a manual clock. `calls` lists what it did, in order. */
 function schedulerFixture(hostCount: number) {
-  const state = { nowMs: 1000, isQueueEmpty: false, exists: true };
+  const state = { nowMs: 1000, isQueueEmpty: false, exists: true, hasWaitingFailover: false };
   const calls: string[] = [];
   const clock = { monotonicMs: () => state.nowMs, sleep: async () => void calls.push("yield") };
   const scheduler = new ReconcileScheduler(clock, {
     isQueueEmpty: () => state.isQueueEmpty,
     enqueueAfter: (key, ms) => calls.push(`requeue ${key} ${ms}`),
+    hasWaitingFailover: () => state.hasWaitingFailover,
     exists: () => state.exists,
     hostCount: () => hostCount,
     reconcileEarly(key) {
@@ -64,6 +65,15 @@ test("a batch ends after 10 ms of reconciles", async () => {
   await reconcile("b", 1);
   await reconcile("c", 9);
   assert.deepEqual(calls, ["publish a", "publish b", "yield"]);
+});
+
+test("during a garbage collection, a batch ends after 2 ms unless a failover is waiting", async () => {
+  const { clock, state, calls, reconcile } = schedulerFixture(1);
+  Object.assign(clock, { garbageCollection: () => new Promise(() => {}) });
+  await reconcile("a", 2);
+  state.hasWaitingFailover = true;
+  for (const key of ["b", "c"]) await reconcile(key, 5);
+  assert.deepEqual(calls, ["publish a", "yield", "publish b", "publish c", "yield"]);
 });
 
 test("reconciles that each empty the queue also yield after 10 ms", async () => {

@@ -8,6 +8,8 @@ const batchHostsMax = 100;
  * at both ends. If it timed out, the peer would count as unreachable, which causes even more reconciles.
  */
 const batchMsMax = 10;
+/** The limit during a garbage collection, unless a failover is waiting. Allocations prolong the pause that ends the collection. */
+const collectingBatchMsMax = 2;
 /**
  * A Gslb's planning cost grows with its hosts, and so does its number of triggers, because peers answer per host. This
  * delay limits a Gslb with 2,000 hosts to about one reconcile per second, which leaves time for other work.
@@ -24,6 +26,7 @@ type SchedulerClock = Pick<Clock, "monotonicMs" | "sleep" | "garbageCollection">
 
 export interface ReconcileSchedulerOptions {
   readonly isQueueEmpty: () => boolean;
+  readonly hasWaitingFailover: () => boolean;
   readonly enqueueAfter: (key: string, ms: number) => void;
   /** False for a deleted Gslb, which is never delayed. */
   readonly exists: (key: string) => boolean;
@@ -71,7 +74,7 @@ export class ReconcileScheduler {
     } finally {
       this.#batchHosts += Math.max(1, hostCount(key));
       this.#busyMs += this.#clock.monotonicMs() - startMs;
-      const isOverdue = this.#busyMs >= batchMsMax;
+      const isOverdue = this.#isOverdue();
       const isFull = this.#batchHosts >= batchHostsMax || isOverdue;
       if (isFull || isQueueEmpty()) this.publishBatch();
       if (isOverdue || (isFull && !isQueueEmpty())) await this.#pause();
@@ -103,6 +106,12 @@ export class ReconcileScheduler {
     this.#expeditedMsLeft -= Math.max(1, this.#clock.monotonicMs() - startMs);
     // The zone is updated in a microtask too, so it does not wait for the next Gslb.
     queueMicrotask(() => this.#runExpedited());
+  }
+
+  #isOverdue(): boolean {
+    if (this.#busyMs < collectingBatchMsMax) return false;
+    if (this.#busyMs >= batchMsMax) return true;
+    return this.#clock.garbageCollection?.() !== undefined && !this.#options.hasWaitingFailover();
   }
 
   async #pause(): Promise<void> {
