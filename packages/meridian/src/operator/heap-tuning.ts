@@ -3,7 +3,8 @@ import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import type { Clock } from "@meridian/runtime";
 import { MajorCollections } from "./major-collections.ts";
-import { heapGrowthPercent, MemoryPressure, smallContainerBytes } from "./memory-pressure.ts";
+import { heapFlags, MemoryPressure } from "./memory-pressure.ts";
+import { unusedPageCache } from "./page-cache.ts";
 import { startupFlags } from "./startup-flags.ts";
 
 const checkIntervalMs = 50;
@@ -24,24 +25,19 @@ export function fitHeapToContainer(): HeapTuning {
   // The pool keeps up to 32 MiB of freed pages. Older versions of V8 have neither it nor the flag.
   if (Number.parseInt(process.versions.v8) >= 14) setFlagsFromString("--no-large-page-pool");
   const pressure = new MemoryPressure(limitBytes);
-  let isOn = false;
-  let growthPercent: number | undefined;
+  const unusedCacheBytes = unusedPageCache(limitBytes);
+  let applied: readonly string[] = [];
   let checkedAtMs = -Infinity;
   const check = (): void => {
     if (performance.now() - checkedAtMs < checkIntervalMs) return;
     checkedAtMs = performance.now();
-    const freeBytes = process.availableMemory();
-    const isNeeded = pressure.shouldOptimizeForSize({
-      nowMs: checkedAtMs,
-      freeBytes,
-      isStarting: tuning.isStarting,
-    });
-    if (isNeeded !== isOn) setFlagsFromString(isNeeded ? "--optimize-for-size" : "--no-optimize-for-size");
-    isOn = isNeeded;
-    if (limitBytes >= smallContainerBytes) return;
-    const percent = heapGrowthPercent(isOn ? 0 : freeBytes, getHeapStatistics().used_heap_size);
-    if (percent !== growthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
-    growthPercent = percent;
+    const freeBytes = process.availableMemory() + unusedCacheBytes();
+    const reading = { nowMs: checkedAtMs, freeBytes, isStarting: tuning.isStarting };
+    const optimizesForSize = pressure.shouldOptimizeForSize(reading);
+    const state = { ...reading, limitBytes, optimizesForSize, heapBytes: getHeapStatistics().used_heap_size };
+    const flags = heapFlags(state, Number.parseInt(process.versions.node));
+    for (const flag of flags) if (!applied.includes(flag)) setFlagsFromString(flag);
+    applied = flags;
   };
   check();
   new PerformanceObserver(check).observe({ type: "gc" });

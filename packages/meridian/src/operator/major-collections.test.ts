@@ -33,12 +33,12 @@ test("the wait for a collection that does not end times out", async () => {
   assert.equal(simulation.nowMs, 850);
 });
 
-test("work waits for a quarter of the time if one collection follows another", async () => {
+test("work waits for half of the time if one collection follows another", async () => {
   const { recordAt } = fixture();
   const reported = [];
   for (let ms = 0; ms < 2_000; ms += 200) {
     if ((await recordAt(ms, "INCREMENTAL")).current !== undefined) reported.push(ms);
     await recordAt(ms + 200, "MAJOR");
   }
-  assert.deepEqual(reported, [0, 800, 1_600]);
+  assert.deepEqual(reported, [0, 400, 800, 1_200, 1_600]);
 });

@@ -5,11 +5,14 @@ import type { Clock } from "@meridian/runtime";
 const timeoutMs = 750;
 /**
  * Work waits for at most this share of the time. When memory is short, one collection follows another, and waiting for all
- * would make the failover of a large Gslb take twice as long.
+ * would stall the failover of a large Gslb.
  */
-const waitingShareMax = 0.25;
+const waitingShareMax = 0.5;
 
-/** Tracks whether V8 is between the start of incremental marking and the pause that ends that collection. */
+/**
+ * Tracks whether V8 is between the start of incremental marking and the pause that ends that collection. V8 does not collect
+ * the young generation meanwhile, so that pause grows with everything that is allocated before it.
+ */
 export class MajorCollections {
   readonly #clock: Pick<Clock, "after" | "monotonicMs">;
   #current: Promise<void> | undefined;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { heapGrowthPercent, MemoryPressure } from "./memory-pressure.ts";
+import { heapFlags, heapGrowthPercent, MemoryPressure } from "./memory-pressure.ts";
 
 const MiB = 2 ** 20;
 
@@ -28,4 +29,30 @@ test("the heap may grow into half of the memory above the reserve, by 10% to 50%
     [0, 88, 127, 128, 400].map((freeMiB) => heapGrowthPercent(freeMiB * MiB, 50 * MiB)),
     [10, 10, 30, 40, 50],
   );
+});
+
+const short = {
+  limitBytes: 256 * MiB,
+  freeBytes: 44 * MiB,
+  heapBytes: 100 * MiB,
+  isStarting: false,
+  optimizesForSize: true,
+};
+
+for (const [when, change, compactionMiB] of [
+  ["half of the reserve is free", {}, 1],
+  ["less is free", { freeBytes: 43 * MiB }, 12],
+  ["the operator starts", { isStarting: true }, 12],
+] as const)
+  test(`a collection moves up to ${compactionMiB} MiB when ${when}`, () => {
+    assert.deepEqual(heapFlags({ ...short, ...change }, 26), [
+      "--optimize-for-size",
+      "--heap-growing-percent=10",
+      `--compaction-max-evacuated-bytes-mb-for-reduce-memory=${compactionMiB}`,
+    ]);
+  });
+
+test("this version of Node accepts its flags", () => {
+  const flags = heapFlags(short, Number.parseInt(process.versions.node));
+  assert.equal(spawnSync(process.execPath, [...flags, "-e", "0"]).status, 0);
 });

@@ -4,7 +4,9 @@ const reserveBytes = 88 * mebibyte;
 /** That frees memory, so stopping at once would keep the usage near the limit. */
 const holdMs = 60_000;
 /** Node never sets V8's heap limit below half of this, which is too much for a smaller container. */
-export const smallContainerBytes: number = 512 * mebibyte;
+const smallContainerBytes = 512 * mebibyte;
+/** How many MiB a collection may move while V8 optimizes for size. V8's default can take 200 ms. */
+const compactionMiB = { default: 12, limited: 1 };
 
 export interface MemoryReading {
   readonly freeBytes: number;
@@ -20,6 +22,26 @@ export interface MemoryReading {
 export function heapGrowthPercent(freeBytes: number, heapBytes: number): number {
   const percent = (50 * (freeBytes - reserveBytes)) / heapBytes;
   return Math.min(Math.max(10, 10 * Math.floor(percent / 10)), 50);
+}
+
+export interface HeapState extends Omit<MemoryReading, "nowMs"> {
+  readonly limitBytes: number;
+  readonly heapBytes: number;
+  readonly optimizesForSize: boolean;
+}
+
+/** The V8 flags that keep the heap within the limit. They make garbage collections longer or more frequent as memory runs out. */
+export function heapFlags(state: HeapState, nodeMajor: number): readonly string[] {
+  const { limitBytes, freeBytes, heapBytes, isStarting, optimizesForSize } = state;
+  const flags = [optimizesForSize ? "--optimize-for-size" : "--no-optimize-for-size"];
+  if (limitBytes < smallContainerBytes)
+    flags.push(`--heap-growing-percent=${heapGrowthPercent(optimizesForSize ? 0 : freeBytes, heapBytes)}`);
+  // V8 prints an error for an unknown flag, so this one is set only for the image's version.
+  if (nodeMajor === 26) {
+    const size = isStarting || freeBytes < reserveBytes / 2 ? compactionMiB.default : compactionMiB.limited;
+    flags.push(`--compaction-max-evacuated-bytes-mb-for-reduce-memory=${size}`);
+  }
+  return flags;
 }
 
 /** Decides when V8 must optimize for size, at the cost of longer garbage collections. */
