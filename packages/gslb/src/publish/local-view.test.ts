@@ -179,6 +179,47 @@ test("a lagging replica keeps its old serial and does not overwrite the newer on
   );
 });
 
+test("a slow replica that catches up during its write does not publish its outdated content", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const server = new FakeObjects();
+  const one = open(server, simulation, "10.0.0.1");
+  const two = open(server, simulation, "10.0.0.2");
+  for (const replica of [one, two]) await replica.publish("192.0.2.1");
+  await one.publish("192.0.2.3");
+  const { writes } = server;
+  const { get } = server.client;
+  let respond = (): void => {};
+  const response = new Promise<void>((resolve) => (respond = resolve));
+  server.client.get = (type, ref) => response.then(() => get(type, ref));
+  await two.publish("192.0.2.2");
+  await two.publish("192.0.2.3");
+  respond();
+  await two.settle();
+  assert.deepEqual(
+    [two.view.serial, contentOf(two), server.writes],
+    [one.view.serial, ["192.0.2.3"], writes],
+  );
+});
+
+for (const address of ["192.0.2.1", "192.0.2.3"])
+  test(`a change to ${address} during the write of a serial gets its own stored serial`, async () => {
+    const fixture = open();
+    const { server, view, store } = fixture;
+    await fixture.publish("192.0.2.1");
+    const { update } = server.client;
+    server.client.update = (type, object) => {
+      server.client.update = update;
+      view.set(host, [{ name: host, type: "A", ttl: 5, data: [address] }]);
+      view.touch();
+      return update(type, object);
+    };
+    await fixture.publish("192.0.2.2");
+    assert.deepEqual(
+      [view.serial, contentOf(fixture), server.writes],
+      [store.newest("cloud.example.com"), [address], 3],
+    );
+  });
+
 test("a replica adopts the later serial under which a lagging one has stored the same content", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();

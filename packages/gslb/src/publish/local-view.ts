@@ -136,12 +136,12 @@ export class LocalView {
   }
 
   /** Withdraws the outdated view if the write is slow. */
-  async #serialOrWithdraw(digest: string, signal: AbortSignal): Promise<number | undefined> {
+  async #serialOrWithdraw(captureContent: () => string, signal: AbortSignal): Promise<number | undefined> {
     const cancel = this.#runtime.clock.after(slowClaimMs, () => {
       this.#withdraw();
       this.#staleNotify?.trigger();
     });
-    return this.#serialFor(digest, signal).finally(cancel);
+    return this.#serialFor(captureContent, signal).finally(cancel);
   }
 
   /** Makes peers fall back to per-host queries, which return current data. */
@@ -166,12 +166,17 @@ export class LocalView {
   }
 
   async #publish(signal: AbortSignal): Promise<void> {
-    const digest = this.#digest.text;
     const changes = this.#pending;
     this.#pending = new Map();
+    // The changes that are published must be exactly those that the stored digest covers.
+    const captureContent = (): string => {
+      for (const [owner, contents] of this.#pending) changes.set(owner, contents);
+      this.#pending.clear();
+      return this.#digest.text;
+    };
     let serial: number | undefined;
     try {
-      serial = await this.#serialOrWithdraw(digest, signal);
+      serial = await this.#serialOrWithdraw(captureContent, signal);
     } finally {
       if (serial === undefined) this.#pending = new Map([...changes, ...this.#pending]);
     }
@@ -195,14 +200,15 @@ export class LocalView {
     this.#options.compactions.start(zone);
   }
 
-  /** Persists and returns the serial for this content, or `undefined` if this replica's caches lag behind another's. */
-  async #serialFor(digest: string, signal: AbortSignal): Promise<number | undefined> {
+  /** Persists and returns the serial for the current content, or `undefined` if this replica's caches lag behind another's. */
+  async #serialFor(captureContent: () => string, signal: AbortSignal): Promise<number | undefined> {
     const { store, zone } = this.#options;
+    const digest = captureContent();
     const adopted = store.adoptable(zone, { digest, last: this.#last });
     if (adopted !== undefined) return (this.#last = adopted).serial;
     if (this.#last?.digest === digest && this.#zone?.serial === this.#last.serial) return this.#last.serial;
     const now = this.#runtime.clock.now();
-    const claimed = await store.claim(zone, { digest, last: this.#last, now, signal });
+    const claimed = await store.claim(zone, { captureContent, last: this.#last, now, signal });
     if (claimed.kind === "behind") return undefined;
     this.#last = { serial: claimed.serial, digest: claimed.digest };
     this.#followSerial();

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
-import { createOrUpdate, type KubeClient } from "@meridian/controller";
+import { absentIfNotFound, type KubeClient } from "@meridian/controller";
 import { isNewerSerial, nextSerial } from "@meridian/dns";
-import { configMapType, type ConfigMap } from "@meridian/kube";
+import { configMapType, isAlreadyExists, isConflict, isNotFound, type ConfigMap } from "@meridian/kube";
 import * as v from "valibot";
 import { canonicalName } from "../names/dns-name.ts";
 import { objectOf, parseJson } from "../resources/stored-json.ts";
@@ -20,7 +20,11 @@ export type ClaimedSerial =
   | { readonly kind: "behind" };
 
 export interface SerialClaim {
-  readonly digest: string;
+  /**
+   * Returns the digest of the latest content. It is called before each attempt to write, and the serial is for the last result.
+   * Retrying with older content could overwrite another replica's newer one, and undo a failover at the peers.
+   */
+  readonly captureContent: () => string;
   readonly last: StoredSerial | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -28,6 +32,7 @@ export interface SerialClaim {
 }
 
 export const serialsName = "meridian-localtargets-serials";
+const attemptsMax = 5;
 
 /**
  * Persists the serials of the `_localtargets.` zones in one ConfigMap, with one entry per zone. All replicas share
@@ -64,7 +69,10 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   }
 
   /** The zone's watched entry, if it has this digest and is newer than `last`. */
-  adoptable(zone: string, { digest, last }: Pick<SerialClaim, "digest" | "last">): StoredSerial | undefined {
+  adoptable(
+    zone: string,
+    { digest, last }: Pick<StoredSerial, "digest"> & Pick<SerialClaim, "last">,
+  ): StoredSerial | undefined {
     const watched = decode(this.#watched?.[canonicalName(zone)]);
     if (watched?.digest !== digest) return undefined;
     return last === undefined || isNewerSerial(watched.serial, last.serial) ? watched : undefined;
@@ -77,36 +85,49 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
     return claimed;
   }
 
+  /** Does not use `createOrUpdate`, which would capture the content again after the write. */
   async #claim(zone: string, claim: SerialClaim): Promise<ClaimedSerial> {
     const key = canonicalName(zone);
-    let claimed = chooseSerial(undefined, claim);
-    const desired: ConfigMap = {
-      apiVersion: "v1",
-      kind: "ConfigMap",
-      metadata: {
-        namespace: this.#namespace,
-        name: serialsName,
-        labels: { "app.kubernetes.io/managed-by": "meridian" },
-      },
-      data: { [key]: encode(claimed) },
-    };
-    const known = this.#known;
+    const { signal } = claim;
+    let current = this.#known;
     this.#known = undefined;
-    const { object } = await createOrUpdate(this.#client, configMapType, {
-      desired,
-      mutate: (current) => {
-        const stored = decode(current.data?.[key]);
-        claimed = chooseSerial(stored, claim);
-        return isStored(claimed, stored)
+    for (let attempt = 1; ; attempt++) {
+      const stored = decode(current?.data?.[key]);
+      const claimed = chooseSerial(stored, claim);
+      try {
+        this.#known = isStored(claimed, stored)
           ? current
-          : { ...current, data: { ...current.data, [key]: encode(claimed) } };
-      },
-      current: known,
-      signal: claim.signal,
-    });
-    this.#known = object;
-    this.#recordSerials(object);
-    return claimed;
+          : await this.#write(current, { [key]: encode(claimed) }, signal);
+        this.#recordSerials(this.#known);
+        return claimed;
+      } catch (error) {
+        const isOvertaken =
+          current === undefined ? isAlreadyExists(error) : isConflict(error) || isNotFound(error);
+        if (!isOvertaken || attempt === attemptsMax) throw error;
+      }
+      const ref = { namespace: this.#namespace, name: serialsName };
+      current = await absentIfNotFound(this.#client.get(configMapType, ref, { signal }));
+    }
+  }
+
+  #write(
+    current: ConfigMap | undefined,
+    entry: Record<string, string>,
+    signal: AbortSignal,
+  ): Promise<ConfigMap> {
+    if (current !== undefined)
+      return this.#client.update(
+        configMapType,
+        { ...current, data: { ...current.data, ...entry } },
+        { signal },
+      );
+    const labels = { "app.kubernetes.io/managed-by": "meridian" };
+    const metadata = { namespace: this.#namespace, name: serialsName, labels };
+    return this.#client.create(
+      configMapType,
+      { apiVersion: "v1", kind: "ConfigMap", metadata, data: entry },
+      { signal },
+    );
   }
 
   #recordSerials(object: ConfigMap | undefined): void {
@@ -118,7 +139,11 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   }
 }
 
-function chooseSerial(stored: StoredSerial | undefined, { digest, last, now }: SerialClaim): ClaimedSerial {
+function chooseSerial(
+  stored: StoredSerial | undefined,
+  { captureContent, last, now }: SerialClaim,
+): ClaimedSerial {
+  const digest = captureContent();
   // The stored serial may be older than the one served, if a backup was restored.
   const isOlder = last !== undefined && (stored === undefined || isNewerSerial(last.serial, stored.serial));
   const newest = isOlder ? last : stored;
