@@ -92,6 +92,24 @@ for (const lagMs of [100, 5_000])
     assert.equal(harness.seen(app), "empty");
   });
 
+test("a repeated poll that fails is retried after the next serial check", async () => {
+  const harness = openPeerHarness([app], { periodMs: 1e9 });
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  peer.publish(new Map([[app, ["192.0.2.1"]]]));
+  for (const [isReady, serial] of [
+    [true, peer.serial],
+    [false, peer.serial],
+    [true, undefined],
+  ] as const) {
+    await harness.advance(10_000);
+    peer.authority.zone(zoneName)!.setReady(isReady);
+    harness.session.handleNotify({ serial });
+  }
+  await harness.advance(100);
+  assert.equal(harness.seen(app), "fresh 192.0.2.1");
+});
+
 test("a flood of NOTIFYs for one serial queries each host five times", async () => {
   const harness = openPeerHarness([app], { periodMs: 1e9 });
   const peer = await startPeer(harness, {});

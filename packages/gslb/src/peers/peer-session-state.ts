@@ -59,6 +59,8 @@ export type PeerSessionInput =
   | { readonly seen: "view change"; readonly change: ViewChange; readonly source: string }
   | { readonly seen: "signed notify" }
   | { readonly seen: "notify check started" }
+  /** A lagging replica of the peer may have answered the last poll of all hosts. */
+  | { readonly seen: "poll outdated" }
   | {
       readonly seen: "serial check";
       readonly check: ViewCheck;
@@ -163,6 +165,8 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       if (state.fetch.mode === "transfer") return step(state);
       return step(afterFailure(state, atMs), { do: "record skipped", hosts, order });
     }
+    case "poll outdated":
+      return step({ ...state, polledSerial: undefined });
     case "all hosts polled":
       return step({ ...state, polledSerial: input.serial });
   }

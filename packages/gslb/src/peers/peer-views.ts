@@ -219,7 +219,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
           !deepEqual(slot.last.answer, answer)
         )
           slot.last = this.#transition(from, answer, { zone, order });
-        // The next host probably has these very objects, which compare faster than equal ones.
+        // Keep these references, so that the next host usually matches by identity.
         slot.last.from = from;
         slot.last.answer = answer;
         const { to, isChange } = slot.last;

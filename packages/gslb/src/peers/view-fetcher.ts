@@ -18,7 +18,7 @@ export interface CopiedAnswer {
   readonly keeper: string;
 }
 
-/** An unsigned NOTIFY can be forged, so it repeats a poll only until a serial has had this many. */
+/** Limits how often a NOTIFY can repeat the poll of the latest serial, because an unsigned NOTIFY can be forged. */
 const pollsPerSerialMax = 5;
 
 /** The latest poll of all hosts that a serial check has started. */
@@ -94,10 +94,12 @@ export class ViewFetcher {
 
   /** Each of the peer's replicas sends a NOTIFY when it reaches a serial. Until then, it may have given a poll outdated answers. */
   onNotifiedSerial(serial: number): void {
-    const { runtime, options } = this.#context;
+    const { runtime, options, dispatch } = this.#context;
     const poll = this.#serialPoll;
     if (poll?.serial !== serial || poll.count >= pollsPerSerialMax) return;
-    if (runtime.clock.monotonicMs() - poll.startedAtMs < options.periodMs) poll.isOutdated = true;
+    if (runtime.clock.monotonicMs() - poll.startedAtMs >= options.periodMs) return;
+    poll.isOutdated = true;
+    dispatch({ seen: "poll outdated" });
   }
 
   /** See `PeerSession.fetchHost`. */
@@ -217,8 +219,7 @@ export class ViewFetcher {
     }
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();
-    const isPolled = check.serial === state().polledSerial && this.#serialPoll?.isOutdated !== true;
-    if (isPolled && isReachable(reachability)) return;
+    if (check.serial === state().polledSerial && isReachable(reachability)) return;
     await this.#pollSerial(check.serial);
   }
 
@@ -243,7 +244,8 @@ export class ViewFetcher {
     };
     this.#serialPoll = poll;
     try {
-      if (await poll.running) dispatch({ seen: "all hosts polled", serial });
+      if ((await poll.running) && this.#serialPoll === poll && !poll.isOutdated)
+        dispatch({ seen: "all hosts polled", serial });
     } finally {
       poll.running = undefined;
     }
