@@ -5,6 +5,7 @@ import { WorkSlices } from "./work-slices.ts";
 for (const [name, otherWorkMs, expected] of [
   ["slices last 5 ms, and 20 ms once the work is overdue", 0, [5, 10, 30, 50, 70, 90, 110, 130]],
   ["overdue work gets half of a busy event loop", 30, [5, 65, 125]],
+  ["an overdue slice lasts at most 50 ms", 70, [5, 125]],
 ] as const)
   test(name, async () => {
     let nowMs = 0;

@@ -1,7 +1,8 @@
 import type { Clock } from "@meridian/runtime";
 
 const sliceMs = 5;
-const overdueSliceMs = 20;
+/** Without the maximum, several overdue jobs would keep prolonging each other's slices. */
+const overdueSliceMs = { min: 20, max: 50 };
 /** Reading the clock costs more than a typical step. */
 const stepsPerClockRead = 64;
 
@@ -10,11 +11,10 @@ export class WorkSlices {
   readonly #clock: Clock;
   #startedMs: number;
   #steps = 0;
-  /** How long other work ran before the current slice. */
-  #waitedMs = 0;
+  #overdueSliceMs = overdueSliceMs.min;
   readonly #dueAtMs: number;
 
-  /** @param dueInMs after this time, slices last 20 ms or as long as other work ran before them, so that a busy event loop cannot starve them */
+  /** @param dueInMs after this time, a slice lasts as long as other work ran before it, from 20 to 50 ms */
   constructor(clock: Clock, dueInMs: number = Infinity) {
     this.#clock = clock;
     this.#startedMs = clock.monotonicMs();
@@ -24,7 +24,7 @@ export class WorkSlices {
   /** Await this after an expensive step. It yields to the event loop if the current slice is used up. */
   pause(): Promise<void> | undefined {
     const nowMs = this.#clock.monotonicMs();
-    const lengthMs = nowMs > this.#dueAtMs ? Math.max(overdueSliceMs, this.#waitedMs) : sliceMs;
+    const lengthMs = nowMs > this.#dueAtMs ? this.#overdueSliceMs : sliceMs;
     return nowMs - this.#startedMs < lengthMs ? undefined : this.#yieldToEventLoop();
   }
 
@@ -47,6 +47,7 @@ export class WorkSlices {
     const pausedAtMs = this.#clock.monotonicMs();
     await this.#clock.sleep(0);
     this.#startedMs = this.#clock.monotonicMs();
-    this.#waitedMs = this.#startedMs - pausedAtMs;
+    const { min, max } = overdueSliceMs;
+    this.#overdueSliceMs = Math.min(Math.max(min, this.#startedMs - pausedAtMs), max);
   }
 }
