@@ -68,10 +68,11 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     return { ...common, answer, reason: reason + removal, problems: [], knownHosts };
   }
   const differences = differenceProblems([row]);
-  const faults = answers.flatMap(({ cluster, local }) =>
+  const faults = answers.flatMap(({ cluster }) =>
     gslbProblems(
       cluster,
-      local.faults.filter(
+      // A conflict is a fault of the Gslb that does not own the host.
+      cluster.gslbFaults.filter(
         ({ type, hosts }) => hosts.includes(host) && (type !== "AnswersAgree" || differences.length === 0),
       ),
     ),

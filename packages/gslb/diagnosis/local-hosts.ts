@@ -182,7 +182,8 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
   }
   const affectedHosts = (type: string, message: string): readonly string[] => {
     if (type === "AnswersAgree") return hostsIn(message, hosts);
-    const named = type === "Accepted" ? rejectedHostsIn(message) : type === "Healthy" ? unhealthy : [];
+    const named =
+      type === "Accepted" ? rejectedHostsIn(message).map(canonicalName) : type === "Healthy" ? unhealthy : [];
     return named.length > 0 ? named : hosts;
   };
   return status.conditions

@@ -17,6 +17,7 @@ import { replicaProblems } from "./replica-problems.ts";
 /** By reason, or else by condition type. docs/reference/conditions.md has one for each reason. */
 const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
+  ["HostConflict", "Remove the host from one of the two Gslbs."],
   [
     "OverBudget",
     "Remove hosts or addresses, or raise the operator's memory limit or the setting in the message.",
@@ -195,7 +196,8 @@ export function gslbProblems(
       message: `Gslb ${gslb} in ${name}: ${text}${more}`,
       remedy: remedy ?? gslbRemedies.get(cause) ?? gslbRemedies.get(type) ?? otherRemedy,
       ...omitUndefined({ since: group.flatMap(({ since }) => since || []).sort()[0] }),
-      ...sample(group.flatMap(({ hosts }) => hosts)),
+      // The status of such a Gslb lists only the hosts that were not refused.
+      ...sample(reason === "OverBudget" ? [] : group.flatMap(({ hosts }) => hosts)),
     };
   });
 }

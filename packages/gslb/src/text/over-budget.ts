@@ -9,5 +9,5 @@ export function overBudgetHint(
 ): string | undefined {
   if (objects.length === 0) return undefined;
   const names = objects.map((object) => `${object.kind} ${objectKey(object)}`);
-  return `it may belong to an object that exceeds the memory budget: ${truncatedList(names, objectsMax)} (shrink it, or raise the operator's memory limit; "meridian status" names the exceeded limit)`;
+  return `it may belong to an object that exceeds the memory budget: ${truncatedList(names, objectsMax)} (shrink it, or raise the limit that "meridian status" names)`;
 }

@@ -1,4 +1,3 @@
-import { canonicalName } from "../names/dns-name.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
@@ -26,12 +25,13 @@ export function hostsIn(message: string, hosts: readonly string[]): readonly str
   return named.length === 0 || words.has("more") ? hosts : named;
 }
 
-/** The hosts that an `Accepted` message names as rejected. The Gslb's status does not list them. */
+/** The hosts that an `Accepted` message names as rejected. None if it starts with a problem of the whole Gslb. */
 export function rejectedHostsIn(message: string): readonly string[] {
+  if (!message.startsWith("host ")) return [];
   const matches = message.matchAll(
     /(?:^|; )host (\S+) is (?:invalid|not in a delegated zone|already used|skipped)/g,
   );
-  return Array.from(matches, ([, host = ""]) => canonicalName(host));
+  return Array.from(matches, ([, host = ""]) => host);
 }
 
 /** The first difference in an `AnswersAgree` message, and its remedy as a sentence. */

@@ -66,7 +66,7 @@ test("refused hosts of a peer are reported in an event, in the status and by exp
     /0 of 200 hosts that only peers declare are served: Zone \S+ needs .*MERIDIAN_BUDGET_MIB/,
   );
   const hint =
-    /may belong to an object that exceeds the memory budget: Zone cloud.example.com .*raise the operator's memory limit/;
+    /may belong to an object that exceeds the memory budget: Zone cloud.example.com .*raise the limit/;
   assert.match(JSON.stringify(operator.explain(`app7.${zone}`)), hint);
   const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
   assert.match(JSON.stringify(await fleet.complete(view.host(`app7.${zone}`))), hint);
