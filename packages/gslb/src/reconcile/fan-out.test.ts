@@ -16,7 +16,7 @@ test("events that are delivered together enqueue each Gslb of their large groups
   }
 });
 
-test("a namespace that keeps changing what 1,000 Gslbs read is throttled, and no other is", async () => {
+test("a namespace that keeps changing what 1,000 Gslbs read is throttled, but no other namespace or group is", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const enqueued: string[] = [];
@@ -26,10 +26,12 @@ test("a namespace that keeps changing what 1,000 Gslbs read is throttled, and no
   const readers = [new Set(Array.from({ length: 1_000 }, (_, at) => `team${at}/app`))];
   for (const ms of [5, 10, 20, 150, 350]) clock.after(ms, () => fanOut.add(readers, "tenant"));
   clock.after(30, () => fanOut.add(readers, "proxy"));
+  clock.after(40, () => fanOut.add([new Set([...readers[0]!].slice(0, 300))], "tenant"));
   await simulation.run({ untilMs: 1_000 });
   assert.deepEqual(enqueued, [
     "tenant at 5",
     "proxy at 30",
+    "tenant at 40",
     "tenant at 105",
     "tenant at 205",
     "tenant at 350",

@@ -4,9 +4,8 @@ import type { Readers } from "./reference-index.ts";
 
 /** A group of at most this many Gslbs is enqueued at once, because the index can replace such a set at any time. */
 const smallGroupMax = 16;
-/** After a namespace's change has enqueued more Gslbs than this, its next change to a large group is throttled. */
-const unthrottledGslbs = 200;
-/** Much less than a reconcile takes, so most of those Gslbs are still queued when the throttle ends. */
+const unthrottledGroupMax = 200;
+/** Much less than a reconcile takes, so most of the group is still queued when its throttle ends. */
 const throttleMsPerGslb = 0.1;
 
 /**
@@ -14,12 +13,14 @@ const throttleMsPerGslb = 0.1;
  * Otherwise each event would take milliseconds, and other namespaces' events would wait behind a growing backlog.
  */
 export class FanOut {
-  readonly #clock: Pick<Clock, "after"> | undefined;
   readonly #enqueue: (key: string, namespace: string) => void;
-  /** By the namespace of the changed objects. A namespace has an entry while its flush is scheduled. */
+  /** By the namespace of the changed objects. */
   readonly #pending = new Map<string, Set<ReadonlySet<string>>>();
+  /** By group and then by namespace: whether that namespace has made another change since the group was enqueued. */
+  readonly #throttled = new WeakMap<ReadonlySet<string>, Map<string, boolean>>();
+  readonly #clock: Pick<Clock, "after"> | undefined;
 
-  /** @param clock without it, no change is throttled */
+  /** @param clock with it, a namespace's repeated changes to a very large group are throttled */
   constructor(enqueue: (key: string, namespace: string) => void, clock?: Pick<Clock, "after">) {
     this.#clock = clock;
     this.#enqueue = enqueue;
@@ -33,25 +34,38 @@ export class FanOut {
     );
     for (const group of readers) {
       if (group.size <= smallGroupMax) continue;
-      if (!this.#pending.has(namespace)) queueMicrotask(() => this.#flush(namespace));
+      if (this.#pending.size === 0) queueMicrotask(() => this.#flush());
       getOrInsert(this.#pending, namespace, () => new Set<ReadonlySet<string>>()).add(group);
     }
   }
 
-  #flush(namespace: string): void {
-    const groups = this.#pending.get(namespace)!;
-    this.#pending.delete(namespace);
-    const count = this.#enqueueOnce([...groups], namespace);
-    if (this.#clock === undefined || count <= unthrottledGslbs || this.#pending.has(namespace)) return;
-    this.#pending.set(namespace, new Set());
-    this.#clock.after(count * throttleMsPerGslb, () => this.#flush(namespace));
+  #flush(): void {
+    const pending = [...this.#pending];
+    this.#pending.clear();
+    for (const [namespace, groups] of pending)
+      this.#enqueueOnce(
+        [...groups].filter((group) => this.#passesThrottle(group, namespace)),
+        namespace,
+      );
   }
 
-  /** @returns the number of Gslbs */
-  #enqueueOnce(readers: Readers, namespace: string): number {
+  /** If it returns false, the group is enqueued when the throttle ends. */
+  #passesThrottle(group: ReadonlySet<string>, namespace: string): boolean {
+    if (this.#clock === undefined || group.size <= unthrottledGroupMax) return true;
+    const throttled = this.#throttled.get(group) ?? new Map<string, boolean>();
+    const isThrottled = throttled.has(namespace);
+    this.#throttled.set(group, throttled.set(namespace, isThrottled));
+    if (isThrottled) return false;
+    this.#clock.after(group.size * throttleMsPerGslb, () => {
+      if (throttled.get(namespace) === true) this.add([group], namespace);
+      throttled.delete(namespace);
+    });
+    return true;
+  }
+
+  #enqueueOnce(readers: Readers, namespace: string): void {
     const keys = new Set<string>();
     for (const group of readers) for (const key of group) keys.add(key);
     for (const key of keys) this.#enqueue(key, namespace);
-    return keys.size;
   }
 }

@@ -18,9 +18,11 @@ export class OutdatedAnswers {
     return this.#byFleet.size >= burstSizeMin;
   }
 
-  /** Whether a Gslb waits for more than a bulk change in its own flow: the fleet has changed, or its flow is short. */
+  /** Whether a change in the fleet is pending, or one in a flow with fewer than 50 queued Gslbs. */
   get hasWaitingFailover(): boolean {
-    return this.#byFleet.size > 0 || this.#queue.hasFlowSmallerThan(burstSizeMin);
+    if (this.#byFleet.size > 0 || this.#queue.hasFlowSmallerThan(burstSizeMin)) return true;
+    const promotedFlow = this.#byLocalChange.get(this.#promoted ?? "");
+    return promotedFlow !== undefined && this.#queue.sizeOf(promotedFlow) === 0;
   }
 
   onFleetChange(key: string): void {
@@ -31,6 +33,7 @@ export class OutdatedAnswers {
   /** The flow of the Gslb's own namespace takes precedence over any other. */
   onLocalChange(key: string, flow: string): void {
     if (flow !== namespaceOf(key) && this.#byLocalChange.has(key)) return;
+    if (this.#byLocalChange.get(key) !== flow) this.deleteLocalChange(key);
     this.#byLocalChange.set(key, flow);
     this.#queue.add(key, flow);
   }
@@ -47,13 +50,13 @@ export class OutdatedAnswers {
     return this.#byFleet.has(key) ? namespaceOf(key) : this.#byLocalChange.get(key);
   }
 
+  /** Keeps the Gslb's queue entry, so that this reconcile counts against its flow. */
   delete(key: string): void {
     this.#byFleet.delete(key);
     this.#byLocalChange.delete(key);
   }
 
-  /** Called when a Gslb's local change has been reconciled while it stays queued. It needs no promotion any more. */
-  onLocalChangeReconciled(key: string): void {
+  deleteLocalChange(key: string): void {
     const flow = this.#byLocalChange.get(key);
     this.#byLocalChange.delete(key);
     if (flow !== undefined && !this.#byFleet.has(key)) this.#queue.delete(key, flow);

@@ -99,7 +99,8 @@ export class ReconcileOrder {
 
   onPlanningStarted(key: string): void {
     this.#takenFlows.delete(key);
-    this.outdated.onLocalChangeReconciled(key);
+    // An expedited Gslb stays queued, but needs no promotion any more.
+    this.outdated.deleteLocalChange(key);
   }
 
   stop(): void {

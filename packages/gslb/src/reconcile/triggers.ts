@@ -48,6 +48,7 @@ export interface TriggerTargets {
 export function watchCluster(targets: TriggerTargets, restoreZones: () => Promise<void>): void {
   watchGslbs(targets);
   watchEndpoints(targets);
+  // Throttled, because any namespace can make all Gslbs read its Service, by giving it the address of their proxy.
   const urgent = new FanOut((key, namespace) => targets.gslbs.enqueueUrgent(key, namespace), targets.clock);
   watchBackends(targets, urgent);
   watchReferences(targets, urgent);
@@ -116,13 +117,13 @@ function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
 }
 
 /** Handles EndpointSlice changes that affect the readiness of their Service. */
-function watchBackends({ clock, cache, gslbs }: TriggerTargets, urgent: FanOut): void {
+function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
   const { index } = gslbs;
   const byShare = new FanOut((key, namespace) => {
     // An unfinished plan may have a newer policy.
     if (gslbs.plans.get(key)?.plan.policy.policy?.minReady?.unit === "percent" || gslbs.slices.has(key))
       gslbs.enqueueUrgent(key, namespace);
-  }, clock);
+  });
   const serviceOf = (slice: EndpointSlice | undefined): string | undefined =>
     slice && serviceKeyOf(slice)?.[0];
   const changed = (old: EndpointSlice | undefined, slice: EndpointSlice | undefined): void => {
@@ -153,12 +154,12 @@ function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
   return (slice.endpoints ?? []).length > 0 ? "unready" : "empty";
 }
 
-function watchReferences({ clock, cache, gslbs, zones }: TriggerTargets, urgent: FanOut): void {
+function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut): void {
   const enqueue = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
-  const created = new FanOut((key) => gslbs.controller.enqueue(key), clock);
-  const edited = new FanOut((key) => gslbs.enqueueEdited(key), clock);
+  const created = new FanOut((key) => gslbs.controller.enqueue(key));
+  const edited = new FanOut((key) => gslbs.enqueueEdited(key));
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const owners = new Set(isSame ? [] : [old, now].flatMap(gslbOwners));

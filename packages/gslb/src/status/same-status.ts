@@ -26,7 +26,7 @@ function* isSameField(a: unknown, b: unknown): Steps<boolean> {
     if (at % entriesPerStep === 0) yield;
     if (!deepEqual(a[key], b[key])) return false;
   }
-  return Object.keys(b).length === keys.length;
+  return Object.keys(b).every((key) => Object.hasOwn(a, key) || b[key] === undefined);
 }
 
 function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {

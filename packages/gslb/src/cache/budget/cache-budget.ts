@@ -64,8 +64,8 @@ interface Tracked {
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
 const settleMs = 5_000;
 /**
- * It runs at once if the caches grow by this part of the limit meanwhile. That much may then be evicted, and after the first
- * list, watch events wait for the evictions.
+ * An allocation runs at once if the caches grow by this share of the limit. The share is smaller after the first list, because
+ * evictions delay watch events.
  */
 const slackShare = { firstList: 1 / 8, later: 1 / 64 };
 /**
@@ -149,7 +149,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const { exemptNamespace, limits } = this.#options;
     const tracked = this.#track({
       type: gslbType,
-      hasSynced: false,
+      hasSynced: true,
       lister: { has: () => true },
       evict(key) {
         log.warn("a deleted Gslb exceeds the cache budget, so its grace period ends", { gslb: key });
