@@ -6,10 +6,11 @@ import {
   type FamilyTargets,
 } from "../../names/address-family.ts";
 import { needsAddresses, type HostReport } from "../../protocol/host-report.ts";
+import { parsePublishedPolicy } from "../../protocol/policy-text.ts";
 import { allDownModeOf } from "../host-records.ts";
-import { peerHasGslb } from "../peer-view.ts";
+import { peerHasGslb, type PeerView } from "../peer-view.ts";
 import { standbyServed } from "./all-down.ts";
-import { afterEvents, delayMsOf } from "./failback.ts";
+import { afterEvents, delayMsOf, delaySecondsOf } from "./failback.ts";
 import type { Member } from "./members.ts";
 import {
   type StandingFacts,
@@ -86,15 +87,19 @@ function observedStanding(peer: Member, context: StandingContext, facts: Standin
 }
 
 /**
- * Whether a peer's first transferred view predates the Gslb that a query has already found. Had the Gslb been deleted, the
- * peer would publish a standing for it.
+ * Whether a peer's transferred view predates the Gslb, or its first healthy targets, which a query may already have found. Had
+ * the Gslb been deleted, or failed while it has a delay, the peer would publish a standing for it.
  */
-function isViewBehind({ geoTag, contact, views }: Member, { state, fleet }: StandingFacts): boolean {
+function isViewBehind({ geoTag, contact, serves, views }: Member, { state, fleet }: StandingFacts): boolean {
+  if (contact !== "reachable" || fleet.standingPeers?.includes(geoTag) !== true) return false;
   const { isObserved, phase } = state?.peers?.[geoTag] ?? {};
-  const lacksGslb = contact === "reachable" && views.some((view) => peerHasGslb(view) === false);
-  return (
-    lacksGslb && isObserved === true && phase === "steady" && fleet.standingPeers?.includes(geoTag) === true
-  );
+  const wasSeenHealthy = isObserved === true && phase === "steady";
+  if (views.some((view) => peerHasGslb(view) === false)) return wasSeenHealthy;
+  return !serves && (wasSeenHealthy || phase === undefined) && views.some(publishesDelay);
+}
+
+function publishesDelay({ policyText }: PeerView): boolean {
+  return policyText !== undefined && delaySecondsOf(parsePublishedPolicy(policyText, 0)) !== undefined;
 }
 
 /** Meridian 0.2.0 stores the last healthy addresses without their cluster. They are kept under the first observed peer. */
