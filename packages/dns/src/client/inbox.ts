@@ -1,4 +1,5 @@
 import type { Clock } from "@meridian/runtime";
+import { onAbort } from "./shared-abort.ts";
 
 /** Further items are dropped, so that a server that repeats its response cannot exhaust memory. */
 const itemsMax = 64;
@@ -26,13 +27,12 @@ export class Inbox<Item> {
       await new Promise<void>((resolve, reject) => {
         const finish = (settle: () => void): void => {
           cancel();
-          signal?.removeEventListener("abort", onAbort);
+          unsubscribe?.();
           this.#wake = undefined;
           settle();
         };
         const cancel = this.#clock.after(ms, () => finish(resolve));
-        const onAbort = (): void => finish(() => reject(signal?.reason));
-        signal?.addEventListener("abort", onAbort, { once: true });
+        const unsubscribe = signal && onAbort(signal, () => finish(() => reject(signal.reason)));
         this.#wake = () => finish(resolve);
       });
     }
