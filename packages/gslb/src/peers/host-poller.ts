@@ -12,6 +12,7 @@ import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
 import { pollOrder } from "./poll-order.ts";
+import { QueryBatches } from "./query-batches.ts";
 import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
 /** How many hosts `queryNow` queries in parallel. Each takes two queries. */
@@ -90,14 +91,21 @@ export class HostPoller {
   /** The latest query per host by the running `queryNow` calls; empty while none runs. */
   readonly #latest = new Map<string, HostQuery>();
   #runningCalls = 0;
-  /** The hosts that those calls are waiting for, and the calls' workers that wait for that number to fall. */
+  /** The hosts that those calls are waiting for. */
   #awaitedHosts = 0;
+  /** The workers of those calls that `#mustWait` has stopped. */
   readonly #blocked: (() => void)[] = [];
   /** The hosts that the latest `queryAll` call has not reached yet. */
   #remaining = new Set<string>();
+  /** Rounds and `queryNow` calls have their own, so that neither can starve the other. */
+  readonly #batches: Readonly<Record<"round" | "now", QueryBatches>>;
 
   constructor(options: HostPollerOptions) {
     this.#options = options;
+    this.#batches = {
+      round: new QueryBatches(options.clock, () => this.#queryDue()),
+      now: new QueryBatches(options.clock, () => this.#resumeWorkers()),
+    };
   }
 
   /**
@@ -129,9 +137,7 @@ export class HostPoller {
     let consecutiveFailures = 0;
     let isComplete = true;
     const queryHost = async (host: string, rest: Iterable<string>): Promise<void> => {
-      // Otherwise frequent changes would add queries faster than lost ones time out, until this process stalls.
-      while (this.#awaitedHosts >= parallelHostsInAll)
-        await new Promise<void>((resolve) => this.#blocked.push(resolve));
+      while (this.#mustWait) await new Promise<void>((resolve) => this.#blocked.push(resolve));
       if (!take(host) || !this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
         isComplete = false;
@@ -141,6 +147,7 @@ export class HostPoller {
         const latest = this.#latest.get(host);
         const isFresh = latest !== undefined && latest.order > order && latest.key === key;
         const pending = isFresh ? latest : this.#query(host, key);
+        if (!isFresh) this.#batches.now.add();
         this.#latest.set(host, pending);
         const counted = pending.isResponsive.then(
           (isResponsive) => (consecutiveFailures = isResponsive ? 0 : consecutiveFailures + 1),
@@ -170,8 +177,17 @@ export class HostPoller {
       return await result;
     } finally {
       this.#awaitedHosts--;
-      for (const resume of this.#blocked.splice(0)) resume();
+      this.#resumeWorkers();
     }
+  }
+
+  /** Without the limit, frequent changes would add queries faster than lost ones time out, until this process stalls. */
+  get #mustWait(): boolean {
+    return this.#awaitedHosts >= parallelHostsInAll || this.#batches.now.isPaused;
+  }
+
+  #resumeWorkers(): void {
+    if (!this.#mustWait) for (const resume of this.#blocked.splice(0)) resume();
   }
 
   /** Adds a new host to the current round, unless its slot has passed. */
@@ -236,13 +252,14 @@ export class HostPoller {
     if (!isNeeded() || tasks.signal.aborted) this.#due.clear();
     for (const host of this.#due) {
       const nowMs = clock.monotonicMs();
-      if (this.#isCongested(nowMs)) return;
+      if (this.#batches.round.isPaused || this.#isCongested(nowMs)) return;
       if (this.#isFailing && nowMs < this.#lastSentAtMs + periodMs / probesPerPeriod) {
         const skipped = [...this.#due];
         this.#due.clear();
         return onSkipped(skipped, nextOrder());
       }
       this.#due.delete(host);
+      this.#batches.round.add();
       this.#inFlightSinceMs.push(nowMs);
       tasks.start("peer queries", () =>
         this.#queryScheduled(host, this.#round?.key).finally(() => {

@@ -342,3 +342,21 @@ test("a peer that never responds is unreachable after one timeout", async () => 
     assert.equal(harness.seen(app), "unreachable");
   }
 });
+
+test("a poll of all hosts is sent in batches, which are further apart during a garbage collection", async () => {
+  const hosts = hostNames(200);
+  const harness = openPeerHarness(hosts, { periodMs: 1e9, link: { delayMs: { min: 1, max: 1 } } });
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  await harness.advance(10_000);
+  Object.assign(harness.node.runtime.clock, { garbageCollection: () => new Promise(() => {}) });
+  peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+  harness.session.handleNotify({ serial: peer.serial });
+  const countAfter = async (ms: number) => {
+    await harness.advance(ms);
+    return hosts.filter((host) => harness.seen(host) === "fresh 192.0.2.1").length;
+  };
+  const first = await countAfter(25);
+  assert.ok(first > 0 && first <= 16, `${first} hosts`);
+  assert.deepEqual([await countAfter(50), await countAfter(1_000)], [first + 16, 200]);
+});

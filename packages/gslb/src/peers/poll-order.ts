@@ -9,11 +9,16 @@ export function pollOrder(
   namespaceOf: (host: string) => string,
 ): readonly string[] {
   const byNamespace = roundRobin(groupBy(hosts, namespaceOf));
-  return [...new Set(roundRobin([hosts, byNamespace]))];
+  const ordered = new Set<string>();
+  hosts.forEach((host, at) => ordered.add(host).add(byNamespace[at]!));
+  return [...ordered];
 }
 
 function roundRobin(lists: readonly (readonly string[])[]): readonly string[] {
-  const rounds: string[][] = [];
-  for (const list of lists) list.forEach((item, round) => (rounds[round] ??= []).push(item));
-  return rounds.flat();
+  const items: string[] = [];
+  for (let round = 0, left = lists; left.length > 0; round++) {
+    for (const list of left) items.push(list[round]!);
+    left = left.filter(({ length }) => length > round + 1);
+  }
+  return items;
 }
