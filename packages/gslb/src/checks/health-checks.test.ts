@@ -44,7 +44,12 @@ async function setUp(
     await simulation.complete(runtime.network.listenTcp({ address: each, port: 80, onConnection }));
 
   const tasks = new TaskScope(silentLogger);
-  const { clock, random, log, network: simulated } = operator.runtime;
+  const { clock, random, network: simulated } = operator.runtime;
+  const warnings: object[] = [];
+  const log = {
+    ...silentLogger,
+    warn: (message: string, fields = {}) => void warnings.push({ message, ...fields }),
+  };
   const network = connectTcp === undefined ? simulated : ({ connectTcp } as Network);
   const checks = new HealthChecks(
     { clock, random, log, network },
@@ -71,7 +76,7 @@ async function setUp(
   const state = (key: string, host = "app", at = address): string =>
     Object.values(checks.verdictsOf(key)(host, at) ?? {}).join(": ");
   const advance = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  return { simulation, operator, ingress, tasks, checks, changes, set, state, advance };
+  return { simulation, operator, ingress, tasks, checks, changes, warnings, set, state, advance };
 }
 
 test("an address goes down and up within the documented times, with one event per change", async () => {
@@ -295,4 +300,18 @@ test("checks start one per step, and a later call stops those of an unfinished o
   checks.set("a/app", []);
   await advance(20_000);
   assert.deepEqual(ingress.connections, []);
+});
+
+test("a probe that many hosts share gives one event per Gslb, and a limited number of log lines", async () => {
+  const { simulation, set, state, advance, changes, warnings } = await setUp();
+  const sample = { protocol: "tcp", port: "80" };
+  set("a/large", { sample, hosts: manyHosts(500, "h") });
+  set("b/app", { sample });
+  simulation.partition("operator", "ingress");
+  await advance(20_000);
+  assert.deepEqual([state("a/large", "h499"), state("b/app")], Array(2).fill("failing: no response"));
+  assert.deepEqual(changes, ["a/large", "b/app"]);
+  assert.deepEqual(warnings.slice(20), [
+    { message: "health checks of further hosts have changed", hosts: 481 },
+  ]);
 });

@@ -38,12 +38,22 @@ interface RunningCheck {
   progress: CheckProgress;
 }
 
+interface VerdictChange {
+  readonly check: WantedCheck;
+  readonly result: ProbeResult;
+  readonly from: CheckedAddress["state"];
+  readonly to: CheckedAddress["state"];
+}
+
 interface WantedCheck {
   readonly key: string;
   readonly host: string;
   readonly settings: HealthCheck;
   readonly planned: CheckedAddress;
 }
+
+/** Thousands of hosts can share a probe. Logging each would delay every failover, and their lines have the same details. */
+const loggedChangesMax = 20;
 
 /** Runs the active checks that the Gslbs' plans ask for, and holds their verdicts. Reading a verdict never blocks. */
 export class HealthChecks extends EventEmitter<HealthChecksEvents> {
@@ -54,6 +64,8 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   readonly #keyField: string;
   /** By the Gslb's key, and then by `checkId`. */
   readonly #running = new Map<string, Map<string, RunningCheck>>();
+  /** The verdicts that the current probe result has changed. */
+  readonly #changes: VerdictChange[] = [];
 
   constructor(
     runtime: Pick<Runtime, "clock" | "network" | "random" | "log">,
@@ -146,17 +158,31 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     return running;
   }
 
-  #count(running: RunningCheck, { key, host, planned }: WantedCheck, result: ProbeResult): void {
+  #count(running: RunningCheck, check: WantedCheck, result: ProbeResult): void {
     const before = running.progress.verdict;
     running.progress = afterProbe(running.progress, result, running.settings);
     const { verdict } = running.progress;
     if (verdict === before) return;
-    // Only the log has the details, because tenants cannot read it.
-    const fields = { [this.#keyField]: key, host, address: planned.address, port: running.settings.port };
+    if (this.#changes.length === 0) queueMicrotask(() => this.#report(this.#changes.splice(0)));
+    this.#changes.push({ check, result, from: before.state, to: verdict.state });
+  }
+
+  #report(changes: readonly VerdictChange[]): void {
+    const toLog = changes.filter(({ from, to }) => from === "failing" || to === "failing");
+    for (const change of toLog.slice(0, loggedChangesMax)) this.#logChange(change);
+    if (toLog.length > loggedChangesMax)
+      this.#log.warn("health checks of further hosts have changed", {
+        hosts: toLog.length - loggedChangesMax,
+      });
+    for (const key of new Set(changes.map(({ check }) => check.key))) this.emit("change", key);
+  }
+
+  /** Only the log has the details, because tenants cannot read it. */
+  #logChange({ check: { key, host, planned, settings }, result, to }: VerdictChange): void {
+    const fields = { [this.#keyField]: key, host, address: planned.address, port: settings.port };
     const detail = result.kind === "failed" ? result.detail : `status ${result.status}`;
-    if (verdict.state === "failing") this.#log.warn("health check is failing", { ...fields, detail });
-    else if (before.state === "failing") this.#log.info("health check passes again", fields);
-    this.emit("change", key);
+    if (to === "failing") this.#log.warn("health check is failing", { ...fields, detail });
+    else this.#log.info("health check passes again", fields);
   }
 }
 

@@ -92,7 +92,7 @@ export class Prober {
     const { clock } = this.#runtime;
     shared.cancel = clock.after(shared.dueMs - clock.monotonicMs(), () => {
       shared.cancel = undefined;
-      const tenants = [...shared.listeners].map(({ tenant }) => tenant);
+      const tenants = new Set([...shared.listeners].map(({ tenant }) => tenant));
       this.#slots.request(shared, tenants, (slot) => this.#run(shared, slot));
     });
   }
