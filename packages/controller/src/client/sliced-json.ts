@@ -69,7 +69,8 @@ export function* parseInSteps(
   const parts = bytes.length > partBytes && depth < depthMax ? partsOf(bytes, partBytes) : undefined;
   if (parts === undefined) return parse(bytes.toString());
   const isArray = bytes[0] === openBracket;
-  const whole = isArray ? [] : {};
+  // Until it has a prototype, an object takes many keys several times faster, and keeps a `__proto__` key as data.
+  const whole: object = isArray ? [] : (Object.create(null) as object);
   for (const { keyStart, start, end } of parts) {
     if (end - start > partBytes) {
       const value = yield* parseInSteps(bytes.subarray(start, end), { isFrozen, partBytes }, depth + 1);
@@ -80,17 +81,16 @@ export function* parseInSteps(
       yield* append(whole, parse(isArray ? `[${text}]` : `{${text}}`) as object);
     }
   }
+  if (!isArray) Object.setPrototypeOf(whole, Object.prototype);
   return isFrozen ? Object.freeze(whole) : whole;
 }
 
-/** Copies the members of an array or object. Copying an object's takes longer than parsing them. */
+/** Copies the members of an array or object. */
 function* append(whole: object, part: object): Steps {
   if (Array.isArray(whole)) return (part as unknown[]).forEach((value) => whole.push(value));
   for (const [at, key] of Object.keys(part).entries()) {
     if (at % keysPerStep === keysPerStep - 1) yield;
-    const value: unknown = Reflect.get(part, key);
-    // Unlike an assignment, this keeps a `__proto__` key as data.
-    Object.defineProperty(whole, key, { value, enumerable: true, writable: true, configurable: true });
+    Reflect.set(whole, key, Reflect.get(part, key));
   }
 }
 

@@ -8,12 +8,13 @@ export function packRecords(records: readonly WireRecord[]): string {
   const bytes = Buffer.allocUnsafe(
     records.reduce((sum, { owner, rdata }) => sum + header.end + owner.length + rdata.length, 0),
   );
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;
   for (const { owner, type, ttl, rdata } of records) {
-    bytes.writeUInt16BE(type, at + header.type);
-    bytes.writeUInt32BE(ttl, at + header.ttl);
-    bytes.writeUInt8(owner.length, at + header.ownerLength);
-    bytes.writeUInt16BE(rdata.length, at + header.rdataLength);
+    view.setUint16(at + header.type, type);
+    view.setUint32(at + header.ttl, ttl);
+    view.setUint8(at + header.ownerLength, owner.length);
+    view.setUint16(at + header.rdataLength, rdata.length);
     bytes.set(owner, at + header.end);
     bytes.set(rdata, at + header.end + owner.length);
     at += header.end + owner.length + rdata.length;

@@ -1,7 +1,7 @@
 import { deepEqual } from "@meridian/kube";
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
-import type { Steps } from "../tasks/steps.ts";
+import { areSameLists, type Steps } from "../tasks/steps.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
 import type { Decision } from "./decision.ts";
 import type { HostPlan } from "./host-plan.ts";
@@ -48,18 +48,16 @@ export function* comparePlans(before: GslbPlan | undefined, after: GslbPlan): St
     if (withNewTargets.length <= reportedHostsMax && hasNewTargets(servedDecision(old), servedDecision(host)))
       withNewTargets.push(host);
   }
-  const hasNewRecords = !(yield* areSameRecords(before?.records, after.records));
-  const needsWrite = hasNewRecords || !deepEqual(before?.status, after.status);
+  const hasNewRecords = !(yield* areSameLists(before?.records, after.records));
+  const needsWrite =
+    hasNewRecords || before === undefined || !(yield* isSameStatus(before.status, after.status));
   return { before, after, clusters, withNewTargets, hasNewRecords, needsWrite };
 }
 
-export function* areSameRecords(a: GslbPlan["records"], b: GslbPlan["records"]): Steps<boolean> {
-  if (a === undefined || b === undefined || a.length !== b.length) return a === b;
-  for (const [index, record] of a.entries()) {
-    if (!deepEqual(record, b[index])) return false;
-    yield;
-  }
-  return true;
+function* isSameStatus(a: GslbPlan["status"], b: GslbPlan["status"]): Steps<boolean> {
+  return (
+    (yield* areSameLists(a.servers, b.servers)) && deepEqual({ ...a, servers: [] }, { ...b, servers: [] })
+  );
 }
 
 /** A held host keeps its stored answer, because its decision lacks the peers that have not responded yet. */

@@ -147,7 +147,10 @@ export function withEdits(claims: readonly Claim[], edits: readonly Edit[]): rea
     partitionPoint(list, (each) => byAge(each, claim) < 0);
   // An object's claims are adjacent.
   const any = edits[0]!.before ?? edits[0]!.after!;
-  const [start, end] = [olderThan(claims, any), partitionPoint(claims, (each) => byAge(each, any) <= 0)];
+  const end = partitionPoint(claims, (each) => byAge(each, any) <= 0);
+  // The common case when a Gslb takes over thousands of hosts, which happens in one step.
+  if (edits.length === 1 && edits[0]!.before === undefined) return claims.toSpliced(end, 0, any);
+  const start = olderThan(claims, any);
   const replaced = new Map(edits.map(({ before, after }) => [before, after]));
   const own = claims
     .slice(start, end)

@@ -1,8 +1,7 @@
-import { areSameRecords } from "../decide/cluster-change.ts";
 import { replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { namespaceOf } from "../tasks/namespace-of.ts";
-import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
+import { areSameLists, unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
 import type { ReconcileOrder } from "./reconcile-order.ts";
@@ -79,7 +78,7 @@ export class EarlyAnswers {
       { current, snapshot: snapshots.ofFleet() },
       planOptions,
     );
-    if (yield* areSameRecords(records, current)) return;
+    if (yield* areSameLists(records, current)) return;
     yield* plans.prepare(records);
     observer?.onAnswered?.(key);
     plans.replaceRecords(key, latest, records);
