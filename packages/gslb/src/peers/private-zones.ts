@@ -14,6 +14,8 @@ import { peerKeyName } from "../keys/peer-key.ts";
 export interface PrivateZones {
   /** What the first label of each zone's origin starts with, in lower case. */
   readonly labelPrefix: string;
+  /** Brings a zone up to date. The transfer waits for it. */
+  readonly beforeTransfer?: (origin: string) => Promise<void>;
   readonly zone: (origin: string) => Zone | undefined;
   /** The response to an SOA query, or `undefined` to refuse it. */
   readonly soaSections: (origin: string) => Partial<Pick<Message, "answers" | "additional">> | undefined;
@@ -26,7 +28,7 @@ const firstLabelAt = 13;
 /** Answers SOA queries and transfers for zones that exist only for requests with the peer key. For `Authority.onSignedQuery`. */
 export function servePrivateZones(
   clock: Clock,
-  { labelPrefix, zone, soaSections }: PrivateZones,
+  { labelPrefix, beforeTransfer, zone, soaSections }: PrivateZones,
 ): RequestInterceptor {
   // The interceptor has checked the key.
   const transfers = new TransferServer({ clock, zones: { zone }, policy: { allows: () => true } });
@@ -34,7 +36,10 @@ export function servePrivateZones(
   async function* answer(request: VerifiedRequest): AsyncIterable<Uint8Array> {
     const { id, questions, edns } = parseMessage(request.message);
     const { name = ".", type } = questions[0] ?? {};
-    if (type === "AXFR" || type === "IXFR") return yield* transfers.answer(request);
+    if (type === "AXFR" || type === "IXFR") {
+      await beforeTransfer?.(foldNameText(name));
+      return yield* transfers.answer(request);
+    }
     const sections = type === "SOA" ? soaSections(foldNameText(name)) : undefined;
     yield composeMessage({
       id,

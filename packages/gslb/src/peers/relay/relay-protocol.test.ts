@@ -5,6 +5,7 @@ import { metadataName, publishedName, publishedText } from "../../protocol/publi
 import { applyTransfer } from "../../testdata/apply-transfer.ts";
 import { TransferredView } from "../transferred-view.ts";
 import { relayOrigin, reportIn, reportSections, withOrigin } from "./relay-protocol.ts";
+import { finish } from "../../tasks/steps.ts";
 import { RelayedZone } from "./relayed-zone.ts";
 
 const server = { address: "10.0.0.3", port: 53 };
@@ -56,10 +57,34 @@ test("the longest names of a long zone survive a relay, also after a serial rese
       sets: content,
       server,
     });
-    const served = relayed.update(direct, serial);
+    finish(relayed.update(direct, serial));
+    const served = relayed.current!;
     const transfer = { kind: "whole", soa: served.soa, sets: [...served.recordSets()], server } as const;
     applyTransfer(copy, withOrigin(transfer, `_localtargets.${zone}`));
     assert.equal(copy.records.size, (content.length - 1) / 2);
     assert.deepEqual([copy.serial, copy.records, copy.metadata], [serial, direct.records, direct.metadata]);
   }
+});
+
+test("a relayed zone changes only in the last step, to the content that the view had in the first", () => {
+  const zone = "cloud.example.com";
+  const relayed = new RelayedZone(relayOrigin("us", zone), zone);
+  const view = { records: new Map(), metadata: new Map(), reports: new Map() };
+  const setAll = (address: string) => {
+    for (let at = 0; at < 10; at++) view.records.set(`h${at}.${zone}`, { A: [address], AAAA: [] });
+  };
+  const served = () => {
+    const sets = [...relayed.current!.recordSets()].filter(({ type }) => type === "A");
+    return [relayed.current!.serial, ...new Set(sets.flatMap(({ data }) => data))].join(" ");
+  };
+  setAll("192.0.2.1");
+  finish(relayed.update(view, 3e9));
+  setAll("192.0.2.2");
+  const between: string[] = [];
+  for (const steps = relayed.update(view, 3e9 + 5); !steps.next().done; setAll("192.0.2.3"))
+    between.push(served());
+  assert.ok(between.length >= 10);
+  assert.deepEqual([...new Set(between), served()], ["3000000000 192.0.2.1", "3000000005 192.0.2.2"]);
+  finish(relayed.update(view, 3e9 + 6));
+  assert.equal(served(), "3000000006 192.0.2.3");
 });

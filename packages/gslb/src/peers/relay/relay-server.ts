@@ -1,4 +1,4 @@
-import type { RequestInterceptor, Zone } from "@meridian/dns";
+import { WorkSlices, type RequestInterceptor } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { servePrivateZones } from "../private-zones.ts";
 import type { TransferredView } from "../transferred-view.ts";
@@ -23,6 +23,8 @@ export interface RelayServerOptions {
 
 /** A relayed zone is dropped when it has not been transferred for this long. */
 const unusedMs = 300_000;
+/** A large update gets longer slices after this time, because a cluster is waiting for it. */
+const updateDueMs = 250;
 
 /**
  * Answers clusters that cannot reach a peer themselves: an SOA query reports this cluster's contact with that peer, and
@@ -33,12 +35,19 @@ export class RelayServer implements Disposable {
   readonly intercept: RequestInterceptor;
   readonly #options: RelayServerOptions;
   readonly #zones = new Map<string, { readonly zone: RelayedZone; readonly cancelDrop: () => void }>();
+  #lastUpdate = Promise.resolve();
+  #isClosed = false;
 
   constructor(options: RelayServerOptions) {
     this.#options = options;
     this.intercept = servePrivateZones(options.clock, {
       labelPrefix: relayLabelPrefix,
-      zone: (origin) => this.#zone(origin),
+      beforeTransfer: (origin) => {
+        const updated = this.#lastUpdate.then(() => this.#update(origin));
+        this.#lastUpdate = updated.catch(() => {});
+        return updated;
+      },
+      zone: (origin) => this.#session(origin)?.relayReport && this.#zones.get(origin)?.zone.current,
       soaSections: (origin) => {
         const report = this.#session(origin)?.relayReport;
         return report && reportSections(origin, report);
@@ -54,23 +63,25 @@ export class RelayServer implements Disposable {
   [Symbol.dispose](): void {
     for (const { cancelDrop } of this.#zones.values()) cancelDrop();
     this.#zones.clear();
+    this.#isClosed = true;
   }
 
   #session(origin: string): RelayedSession | undefined {
-    if (this.#options.isWithheld()) return undefined;
+    if (this.#isClosed || this.#options.isWithheld()) return undefined;
     const sessions = this.#options.sessions(origin.slice(origin.indexOf(".") + 1));
     return sessions.find(({ geoTag, zone }) => relayOrigin(geoTag, zone) === origin);
   }
 
-  #zone(origin: string): Zone | undefined {
+  async #update(origin: string): Promise<void> {
     const session = this.#session(origin);
     const report = session?.relayReport;
-    if (session === undefined || report === undefined) return undefined;
+    if (session === undefined || report === undefined) return;
     const known = this.#zones.get(origin);
     known?.cancelDrop();
     const zone = known?.zone ?? new RelayedZone(origin, session.zone);
     const cancelDrop = this.#options.clock.after(unusedMs, () => this.#zones.delete(origin));
     this.#zones.set(origin, { zone, cancelDrop });
-    return zone.update(session.transferredView, report.serial);
+    const slices = new WorkSlices(this.#options.clock, updateDueMs);
+    await slices.finish(zone.update(session.transferredView, report.serial));
   }
 }

@@ -1,9 +1,14 @@
-import { isNewerSerial, Zone, type RecordSet } from "@meridian/dns";
+import { DnsError, isNewerSerial, Zone, type RecordSet } from "@meridian/dns";
 import { addressFamilies } from "../../names/address-family.ts";
 import { hostReportLabel } from "../../protocol/host-report.ts";
 import { metadataName, publishedName } from "../../protocol/published-host.ts";
+import type { Steps } from "../../tasks/steps.ts";
 import type { HostRecords, TransferredView } from "../transferred-view.ts";
 import { renamed } from "./relay-protocol.ts";
+
+type ViewContent = Pick<TransferredView, "records" | "metadata" | "reports">;
+
+const noContent: ViewContent = { records: new Map(), metadata: new Map(), reports: new Map() };
 
 /** A peer's transferred view as a zone that can be transferred onwards. It is never served to ordinary queries. */
 export class RelayedZone {
@@ -11,43 +16,62 @@ export class RelayedZone {
   readonly #loadBalancedZone: string;
   #zone: Zone | undefined;
   /** The view's content when the zone was last updated. */
-  #hosts: ReadonlyMap<string, HostRecords> = new Map();
-  #metadata: TransferredView["metadata"] = new Map();
-  #reports: TransferredView["reports"] = new Map();
+  #content = noContent;
 
   constructor(origin: string, loadBalancedZone: string) {
     this.#origin = origin;
     this.#loadBalancedZone = loadBalancedZone;
   }
 
-  /** Returns the zone with the view's content and serial. Only changed names are rebuilt, which also yields the IXFR. */
-  update(view: Pick<TransferredView, "records" | "metadata" | "reports">, serial: number): Zone {
-    if (this.#zone?.serial === serial) return this.#zone;
-    // After the peer has reset its serial, the IXFR history is useless.
-    if (this.#zone === undefined || !isNewerSerial(serial, this.#zone.serial)) this.#zone = this.#reset();
-    const changes = new Map<string, readonly RecordSet[]>();
-    for (const [host, records] of differences(this.#hosts, view.records)) {
-      const name = renamed(publishedName(host, this.#loadBalancedZone), this.#origin);
-      changes.set(name, records === undefined ? [] : hostSets(name, records));
-    }
-    const setMetadata = (label: string, data: readonly string[] | undefined): void => {
-      const name = renamed(metadataName(label, this.#loadBalancedZone), this.#origin);
-      changes.set(name, data === undefined ? [] : [{ name, type: "TXT", ttl: 0, data }]);
-    };
-    for (const [label, data] of differences(this.#metadata, view.metadata)) setMetadata(label, data);
-    for (const [host, text] of differences(this.#reports, view.reports))
-      setMetadata(hostReportLabel(host), text === undefined ? undefined : [text]);
-    this.#zone.load(changes, serial);
-    this.#hosts = new Map(view.records);
-    this.#metadata = view.metadata;
-    this.#reports = new Map(view.reports);
+  /** `undefined` until the first update has ended. */
+  get current(): Zone | undefined {
     return this.#zone;
   }
 
-  #reset(): Zone {
-    this.#hosts = new Map();
-    this.#metadata = new Map();
-    this.#reports = new Map();
+  /**
+   * Gives the zone the serial, and the content that the view has at the first step. Only changed names are rebuilt, which also
+   * yields the IXFR. Updates must not overlap.
+   */
+  *update(view: ViewContent, serial: number): Steps {
+    if (this.#zone?.serial === serial) return;
+    const content = {
+      records: new Map(view.records),
+      metadata: view.metadata,
+      reports: new Map(view.reports),
+    };
+    // After the peer has reset its serial, the IXFR history is useless.
+    const kept = this.#zone && isNewerSerial(serial, this.#zone.serial) ? this.#zone : undefined;
+    const zone = kept ?? this.#newZone();
+    const contents = [];
+    for (const change of this.#changes(kept ? this.#content : noContent, content)) {
+      const prepared = zone.prepare(new Map([change]));
+      const [problem] = prepared.problems;
+      if (problem) throw new DnsError("BadZone", `cannot relay ${problem.owner}: ${problem.message}`);
+      contents.push(...prepared.contents);
+      yield;
+    }
+    yield* zone.replaceInSteps({ contents, problems: [] }, { serial });
+    // The first serial need not be newer than the placeholder.
+    if (kept === undefined) zone.load(new Map(), serial);
+    this.#zone = zone;
+    this.#content = content;
+  }
+
+  *#changes(before: ViewContent, after: ViewContent): Iterable<readonly [string, readonly RecordSet[]]> {
+    for (const [host, records] of differences(before.records, after.records)) {
+      const name = renamed(publishedName(host, this.#loadBalancedZone), this.#origin);
+      yield [name, records === undefined ? [] : hostSets(name, records)];
+    }
+    const metadata = (label: string, data: readonly string[] | undefined): [string, RecordSet[]] => {
+      const name = renamed(metadataName(label, this.#loadBalancedZone), this.#origin);
+      return [name, data === undefined ? [] : [{ name, type: "TXT", ttl: 0, data }]];
+    };
+    for (const [label, data] of differences(before.metadata, after.metadata)) yield metadata(label, data);
+    for (const [host, text] of differences(before.reports, after.reports))
+      yield metadata(hostReportLabel(host), text === undefined ? undefined : [text]);
+  }
+
+  #newZone(): Zone {
     const soa = { mname: ".", rname: ".", serial: 0, refresh: 0, retry: 0, expire: 0, minimum: 0, ttl: 0 };
     return new Zone({ origin: this.#origin, soa, nameServers: [this.#loadBalancedZone], nameServerTtl: 0 });
   }
