@@ -10,6 +10,7 @@ import type { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { counted } from "../text/phrases.ts";
 import { childPaths, hostId } from "./answer-tree.ts";
@@ -100,7 +101,7 @@ export class AnswerMonitor {
         tasks.start("compare answers", async () => {
           const geoTags = peers.sessions(zone).map(({ geoTag }) => geoTag);
           await monitored.agreement.compare(geoTags, clock.monotonicMs());
-          if (this.#zones.get(zone) === monitored) this.#report(zone, monitored);
+          await new WorkSlices(backgroundClock(clock)).finish(this.#report(zone, monitored));
         });
       }
       await clock.sleep(roundMs, signal);
@@ -159,15 +160,17 @@ export class AnswerMonitor {
     }
   }
 
-  #report(zone: string, { agreement, identity, startedAtMs }: MonitoredZone): void {
+  *#report(zone: string, monitored: MonitoredZone): Steps {
+    const { agreement, identity, startedAtMs } = monitored;
     const { clock, log } = this.#runtime;
     const { differences } = this.#inputs;
-    const before = differences.zones.get(zone)?.summary;
     if (identity === undefined) return;
-    const isStarting = before === undefined && clock.monotonicMs() - startedAtMs < settleMsMax;
+    const isStarting = !differences.zones.has(zone) && clock.monotonicMs() - startedAtMs < settleMsMax;
     if (isStarting && !agreement.isSettled(identity)) return;
-    const found = agreement.differences(identity);
-    differences.set(zone, found);
+    const found = yield* agreement.differences(identity);
+    if (this.#zones.get(zone) !== monitored) return;
+    const before = differences.zones.get(zone)?.summary;
+    yield* differences.setInSteps(zone, found);
     for (const difference of found.summary) {
       const { peer, cause, hostCount } = difference;
       if (before?.some((each) => each.peer === peer && each.cause === cause) === true) continue;

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Difference, PeerDifference } from "../decide/difference.ts";
 import { canonicalName } from "../names/dns-name.ts";
+import type { Steps } from "../tasks/steps.ts";
 
 /** The lasting differences in one zone. */
 export interface ZoneDifferences {
@@ -31,13 +32,17 @@ export class LastingDifferences extends EventEmitter<LastingDifferencesEvents> {
     return known && [...duplicatesIn(known), ...(known.byHost.get(canonicalName(host)) ?? [])];
   }
 
-  set(zone: string, after: ZoneDifferences): void {
+  /** The first step replaces the differences, and the others find the hosts that have changed. */
+  *setInSteps(zone: string, after: ZoneDifferences): Steps {
     const before = this.#zones.get(zone);
     this.#zones.set(zone, after);
     if (before === undefined) this.emit("known");
     if (!deepEqual(duplicatesIn(before), duplicatesIn(after))) return void this.emit("change", "all");
-    const hosts = [...new Set([...(before?.byHost.keys() ?? []), ...after.byHost.keys()])];
-    const changed = hosts.filter((host) => !deepEqual(before?.byHost.get(host), after.byHost.get(host)));
+    const changed: string[] = [];
+    for (const host of new Set([...(before?.byHost.keys() ?? []), ...after.byHost.keys()])) {
+      if (!deepEqual(before?.byHost.get(host), after.byHost.get(host))) changed.push(host);
+      yield;
+    }
     if (changed.length > 0) this.emit("change", changed);
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
+import { finish } from "../tasks/steps.ts";
 import { AnswerTree } from "./answer-tree.ts";
 import { digestRecords, parseDigestNode, type ClusterIdentity } from "./digest-records.ts";
 import { heldAnswer, type HostAnswer } from "./host-answer.ts";
@@ -54,12 +55,10 @@ function pair(hostCount = 0) {
     return queries;
   };
   const found = (): readonly string[] =>
-    agreement
-      .differences(self)
-      .summary.map(
-        ({ cause, geoTag = "-", about = ["-"], hostCount }) =>
-          `${cause} ${geoTag} ${about.join()} ${hostCount}`,
-      );
+    finish(agreement.differences(self)).summary.map(
+      ({ cause, geoTag = "-", about = ["-"], hostCount }) =>
+        `${cause} ${geoTag} ${about.join()} ${hostCount}`,
+    );
   return { own, theirs, hosts, servers, responses, rounds, found };
 }
 

@@ -1,12 +1,12 @@
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { namedHostsMax, type Difference, type PeerDifference } from "../decide/difference.ts";
-import { groupBy } from "../text/group-by.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { AnswerTree } from "./answer-tree.ts";
 import type { ClusterIdentity, DigestNode } from "./digest-records.ts";
 import { geoTagConflict, type Sighting } from "./geo-tag-conflicts.ts";
 import type { ZoneDifferences } from "./lasting-differences.ts";
-import { PeerComparison } from "./peer-comparison.ts";
+import { PeerComparison, type HostDifference } from "./peer-comparison.ts";
 
 /** A node and the server that sent it, `none` if the server publishes no digests, or `undefined` if the query failed. */
 export type Fetched = { readonly node: DigestNode; readonly server: Endpoint } | "none" | undefined;
@@ -71,17 +71,21 @@ export class ZoneAgreement {
     await Promise.all(rounds);
   }
 
-  differences(self: ClusterIdentity): ZoneDifferences {
+  *differences(self: ClusterIdentity): Steps<ZoneDifferences> {
     const summary: PeerDifference[] = [];
     const byHost = new Map<string, readonly Difference[]>();
     for (const [peer, { comparison, sighting }] of [...this.#members].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const conflict = sighting && isLasting(sighting) ? this.#conflict(sighting, self) : undefined;
       if (conflict) summary.push({ ...conflict, peer, hosts: [], hostCount: this.#options.tree.size });
-      const { lasting } = comparison;
-      for (const { host, difference } of lasting)
+      const byDifference = new Map<string, HostDifference[]>();
+      for (const each of comparison.lasting) {
+        const { host, difference } = each;
         if (host !== undefined) byHost.set(host, [...(byHost.get(host) ?? []), difference]);
-      const groups = groupBy(lasting, ({ difference }) => JSON.stringify(difference)).map((group) => ({
-        ...group[0].difference,
+        getOrInsert(byDifference, JSON.stringify(difference), (): HostDifference[] => []).push(each);
+        yield;
+      }
+      const groups = Array.from(byDifference.values(), (group) => ({
+        ...group[0]!.difference,
         peer,
         hosts: group
           .flatMap(({ host }) => host ?? [])
