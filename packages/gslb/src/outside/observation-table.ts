@@ -1,5 +1,6 @@
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { Observation } from "../decide/health/health-check-state.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { ObservedAddress, ObserverReport } from "./observer-report.ts";
 
 /** The reports of each observer's processes, by the observer's name. */
@@ -21,9 +22,11 @@ export class ObservationTable {
   readonly #observers = new Map<string, Set<string>>();
   readonly #hosts = new Map<string, HostEntry>();
 
-  constructor(reports: ZoneReports) {
+  static *build(reports: ZoneReports): Steps<ObservationTable> {
+    const table = new ObservationTable();
     for (const observer of [...reports.keys()].sort())
-      for (const report of reports.get(observer)!) this.#add(observer, report);
+      for (const report of reports.get(observer)!) yield* table.#add(observer, report);
+    return table;
   }
 
   of(geoTag: string, host: string, address: string): readonly Observation[] {
@@ -46,7 +49,7 @@ export class ObservationTable {
     return JSON.stringify([observers, [...seen], [...reportedFailing]]);
   }
 
-  #add(observer: string, { candidates, observed }: ObserverReport): void {
+  *#add(observer: string, { candidates, observed }: ObserverReport): Steps {
     const entryOf = (host: string): HostEntry =>
       getOrInsert(this.#hosts, host, () => ({ seen: new Map(), reportedFailing: new Set() }));
     for (const { host, failing } of candidates)
@@ -61,6 +64,7 @@ export class ObservationTable {
         const other = seen.get(id);
         if (other === undefined || precedence.indexOf(each.state) < precedence.indexOf(other.state))
           seen.set(id, each);
+        yield;
       }
     }
   }

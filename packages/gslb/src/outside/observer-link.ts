@@ -1,6 +1,7 @@
-import { deepEqual } from "@meridian/kube";
+import { WorkSlices } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import type { ObservedAddress } from "./observer-report.ts";
+import { areSameLists, type Steps } from "../tasks/steps.ts";
+import type { Candidate, ObservedAddress } from "./observer-report.ts";
 import type { PeerProbes } from "./peer-probes.ts";
 import { reportLifetimeMs, type ReportReader, type ReportRequest } from "./report-reader.ts";
 
@@ -14,6 +15,7 @@ export class ObserverLink {
   readonly #clock: Clock;
   /** Absent for a witness, or if checks are off. */
   readonly #probes: PeerProbes | undefined;
+  #probeUpdate: Steps | undefined;
   #isPolling = false;
   #polledAtMs = -Infinity;
   #succeededAtMs: number;
@@ -51,23 +53,34 @@ export class ObserverLink {
    * process could still reach something outside its cluster, so broken egress never yields a failing verdict.
    */
   async poll(request: ReportRequest, self: string): Promise<void> {
-    const verdicts = this.#probes?.verdicts();
     this.#isPolling = true;
     this.#polledAtMs = this.#clock.monotonicMs();
-    const report = await this.reader.read(request).finally(() => (this.#isPolling = false));
-    request.signal.throwIfAborted();
-    if (typeof report === "string") return void (this.failure = report);
-    const nowMs = this.#clock.monotonicMs();
-    if (this.failure !== undefined || this.reader.wasDelayed)
-      this.#distrustUntilMs = nowMs + (this.#probes?.timeoutMs ?? 0);
+    try {
+      const verdicts = this.#probes && (await new WorkSlices(this.#clock).finish(this.#probes.verdicts()));
+      const report = await this.reader.read(request);
+      request.signal.throwIfAborted();
+      if (typeof report === "string") return void (this.failure = report);
+      const nowMs = this.#clock.monotonicMs();
+      if (this.failure !== undefined || this.reader.wasDelayed)
+        this.#distrustUntilMs = nowMs + (this.#probes?.timeoutMs ?? 0);
+      this.failure = undefined;
+      this.#succeededAtMs = nowMs;
+      if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = nowMs;
+      this.#probeUpdate = this.#updateProbes(report.candidates, verdicts);
+      await new WorkSlices(this.#clock).finish(this.#probeUpdate);
+    } finally {
+      this.#isPolling = false;
+    }
+  }
+
+  /** @param verdicts those from before the poll */
+  *#updateProbes(candidates: readonly Candidate[], verdicts: ObserverLink["observed"]): Steps {
+    if (this.#probes === undefined) return;
     if (this.#distrustUntilMs !== undefined) {
-      this.#probes?.forgetNewFailures(this.observed ?? []);
-      if (nowMs >= this.#distrustUntilMs) this.#distrustUntilMs = undefined;
-    } else if (!deepEqual(verdicts, this.observed)) this.observed = verdicts;
-    this.failure = undefined;
-    this.#succeededAtMs = nowMs;
-    if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = this.#succeededAtMs;
-    this.#probes?.set(report.candidates);
+      if (this.#succeededAtMs >= this.#distrustUntilMs) this.#distrustUntilMs = undefined;
+      yield* this.#probes.forgetNewFailures(this.observed ?? []);
+    } else if (!(yield* areSameLists(verdicts, this.observed))) this.observed = verdicts;
+    yield* this.#probes.set(candidates);
   }
 
   /** Keeps both sides' verdicts through the peer's announced restart, and for their usual lifetime afterwards. */
@@ -83,6 +96,7 @@ export class ObserverLink {
 
   stopObserving(): void {
     this.observed = undefined;
-    this.#probes?.set([]);
+    this.#probeUpdate?.return();
+    this.#probes?.stop();
   }
 }

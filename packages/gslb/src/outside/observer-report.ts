@@ -5,7 +5,8 @@ import { healthCheckSchema, type HealthCheck } from "../decide/health/health-che
 import { checkFailures, type Observation } from "../decide/health/health-check-state.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { stringsOf } from "../protocol/txt-data.ts";
-import { objectOf, parseJson, strings, type Schema } from "../resources/stored-json.ts";
+import { objectOf, parseJson, strings, unchecked, type Schema } from "../resources/stored-json.ts";
+import type { Steps } from "../tasks/steps.ts";
 
 /** What one replica or witness reports about one zone, to those that have the peer key. */
 export interface ObserverReport {
@@ -67,26 +68,21 @@ export const candidateSchema: Schema<Candidate> = objectOf<Candidate>({
   failing: strings,
 });
 
-const reportSchema = objectOf<ObserverReport>({
+const observedSchema = objectOf<ObservedAddress>({
+  host: name,
+  address: v.string(),
+  state: v.picklist(["unknown", "passing", "failing", "notAllowed"]),
+  cause: v.optional(v.picklist(checkFailures)),
+});
+
+/** The items of the long lists are validated separately, in steps. */
+const outlineSchema = objectOf<ObserverReport>({
   process: name,
   geoTag: v.optional(name),
   reaches: v.optional(v.array(name)),
-  candidates: v.pipe(
-    v.array(candidateSchema),
-    v.check((all) => all.reduce((sum, { addresses }) => sum + addresses.length, 0) <= candidateAddressesMax),
-  ),
+  candidates: v.array(unchecked<Candidate>()),
   observed: v.array(
-    objectOf<ObservedCluster>({
-      geoTag: name,
-      addresses: v.array(
-        objectOf<ObservedAddress>({
-          host: name,
-          address: v.string(),
-          state: v.picklist(["unknown", "passing", "failing", "notAllowed"]),
-          cause: v.optional(v.picklist(checkFailures)),
-        }),
-      ),
-    }),
+    objectOf<ObservedCluster>({ geoTag: name, addresses: v.array(unchecked<ObservedAddress>()) }),
   ),
 });
 
@@ -106,7 +102,24 @@ export function reportRecords(report: ObserverReport, origin: string): readonly 
 }
 
 /** The inverse of `reportRecords`. `undefined` if the report is invalid or too large. */
-export function parseReportRecords(sets: readonly RecordSet[]): ObserverReport | undefined {
+export function* parseReportRecords(sets: readonly RecordSet[]): Steps<ObserverReport | undefined> {
+  const report = parseOutline(sets);
+  if (report === undefined || !(yield* areValid(report.candidates, candidateSchema))) return undefined;
+  for (const { addresses } of report.observed)
+    if (!(yield* areValid(addresses, observedSchema))) return undefined;
+  const addressCount = report.candidates.reduce((sum, { addresses }) => sum + addresses.length, 0);
+  return addressCount <= candidateAddressesMax ? report : undefined;
+}
+
+function* areValid<T>(items: readonly T[], schema: Schema<T>): Steps<boolean> {
+  for (const item of items) {
+    if (!v.is(schema, item)) return false;
+    yield;
+  }
+  return true;
+}
+
+function parseOutline(sets: readonly RecordSet[]): ObserverReport | undefined {
   const text = sets
     .filter(({ type }) => type === "TXT")
     .toSorted((a, b) => Number.parseInt(a.name) - Number.parseInt(b.name))
@@ -114,7 +127,7 @@ export function parseReportRecords(sets: readonly RecordSet[]): ObserverReport |
     .join("");
   try {
     const json = inflateSync(Buffer.from(text, "base64"), { maxOutputLength: reportBytesMax });
-    return parseJson(json.toString(), reportSchema);
+    return parseJson(json.toString(), outlineSchema);
   } catch {
     return undefined;
   }

@@ -9,6 +9,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import type { Peers } from "../peers/peers.ts";
 import { witnessName } from "../peers/relay/relay-protocol.ts";
 import type { WitnessState } from "../state/cluster-state.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ObserverReport } from "./observer-report.ts";
 import { OwnCandidates } from "./own-candidates.ts";
@@ -70,8 +71,8 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   }
 
   /** Offers those of a Gslb's hosts that ask for outside checks. */
-  set(key: string, hosts: readonly Pick<HostPlan, "host" | "zone" | "check">[]): void {
-    if (this.#candidates.set(key, hosts)) this.#wakeup.wake();
+  *setInSteps(key: string, hosts: readonly Pick<HostPlan, "host" | "zone" | "check">[]): Steps {
+    if (yield* this.#candidates.setInSteps(key, hosts)) this.#wakeup.wake();
   }
 
   of(name: string, zone: string): HostObservations {
@@ -114,9 +115,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     this.#closeZones((zone) => !zones.includes(zone));
     for (const zone of zones) {
       const observer = this.#observerOf(zone);
-      const update = (): void => {
-        for (const host of observer?.update(this.#candidates.of(zone)) ?? []) this.emit("change", host);
-      };
+      const update = (): void => observer?.update(this.#candidates.of(zone));
       observer?.poll(this.#counterparts(zone), this.#options.peers.key, update);
       update();
     }
@@ -157,10 +156,11 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     const { transfers } = this.#options;
     if (transfers === undefined) return undefined;
     const process = (this.#process ??= random.uint32().toString(36));
+    const onChange = (host: string): void => void this.emit("change", host);
     return getOrInsert(
       this.#zones,
       zone,
-      () => new ZoneObserver(zone, { ...this.#options, clock, log, transfers, process }),
+      () => new ZoneObserver(zone, { ...this.#options, clock, log, transfers, process, onChange }),
     );
   }
 

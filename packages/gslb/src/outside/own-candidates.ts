@@ -1,9 +1,10 @@
-import { deepEqual, parseObjectKey } from "@meridian/kube";
+import { parseObjectKey } from "@meridian/kube";
 import * as v from "valibot";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
 import type { HostCheck } from "../decide/health/health-check-plan.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { canonicalName } from "../names/dns-name.ts";
+import { areSameLists, type Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
 import { candidateAddressesMax, candidateSchema, type Candidate } from "./observer-report.ts";
 
@@ -34,11 +35,10 @@ export class OwnCandidates {
     return this.#requested.size === 0;
   }
 
-  /** @returns whether the Gslb's candidates have changed */
-  set(key: string, hosts: CheckedHosts): boolean {
-    // One invalid candidate, such as one without addresses, would make the observers reject the whole report.
-    const candidates = candidatesOf(key, hosts).filter((candidate) => v.is(candidateSchema, candidate));
-    if (deepEqual(candidates, this.#requested.get(key) ?? [])) return false;
+  /** Only the last step changes anything. @returns whether the Gslb's candidates have changed */
+  *setInSteps(key: string, hosts: CheckedHosts): Steps<boolean> {
+    const candidates = yield* candidatesOf(key, hosts);
+    if (yield* areSameLists(candidates, this.#requested.get(key) ?? [])) return false;
     if (candidates.length === 0) this.#requested.delete(key);
     else this.#requested.set(key, candidates);
     return (this.#isOutdated = true);
@@ -79,12 +79,12 @@ export class OwnCandidates {
 
 const none: readonly Candidate[] = [];
 
-function candidatesOf(key: string, hosts: CheckedHosts): readonly ZoneCandidate[] {
+function* candidatesOf(key: string, hosts: CheckedHosts): Steps<readonly ZoneCandidate[]> {
   const { namespace = "" } = parseObjectKey(key);
   const candidates: ZoneCandidate[] = [];
   for (const { host, zone, check } of hosts) {
     if (check?.settings.isFromOutside !== true) continue;
-    candidates.push({
+    const candidate = {
       host: canonicalName(host),
       zone: canonicalName(zone),
       namespace,
@@ -93,7 +93,10 @@ function candidatesOf(key: string, hosts: CheckedHosts): readonly ZoneCandidate[
       failing: check.addresses.flatMap(({ address, outside }) =>
         outside?.isFailing === true ? address : [],
       ),
-    });
+    };
+    // One invalid candidate, such as one without addresses, would make the observers reject the whole report.
+    if (v.is(candidateSchema, candidate)) candidates.push(candidate);
+    yield;
   }
   return candidates;
 }

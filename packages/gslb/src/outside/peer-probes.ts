@@ -1,6 +1,6 @@
-import { deepEqual } from "@meridian/kube";
 import type { HealthChecks } from "../checks/health-checks.ts";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
+import { areSameLists, type Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
 import type { Candidate, ObservedAddress } from "./observer-report.ts";
 
@@ -10,6 +10,8 @@ export class PeerProbes {
   readonly #geoTag: string;
   readonly #zone: string;
   #candidates: readonly Candidate[] = [];
+  /** The keys under which checks may be running. */
+  readonly #keys = new Set<string>();
 
   constructor(checks: HealthChecks, { geoTag, zone }: { readonly geoTag: string; readonly zone: string }) {
     this.#checks = checks;
@@ -22,18 +24,24 @@ export class PeerProbes {
     return this.#candidates.reduce((most, { check }) => Math.max(most, check.timeoutSeconds * 1000), 0);
   }
 
-  /** Probes exactly these candidates. */
-  set(candidates: readonly Candidate[]): void {
-    const before = this.#candidates;
-    if (candidates === before || deepEqual(candidates, before)) return;
+  /** Probes exactly these candidates. If the steps are cancelled, only `stop` may follow. */
+  *set(candidates: readonly Candidate[]): Steps {
+    if (candidates === this.#candidates) return;
+    const isSame = yield* areSameLists(candidates, this.#candidates);
     this.#candidates = candidates;
+    if (isSame) return;
     const groups = groupBy(candidates, ({ namespace }) => namespace);
-    const remaining = new Set(groups.map(([{ namespace }]) => namespace));
-    for (const { namespace } of before)
-      if (!remaining.has(namespace)) this.#checks.set(this.#keyOf(namespace), []);
-    for (const group of groups)
-      this.#checks.set(
-        this.#keyOf(group[0].namespace),
+    const remaining = new Set(groups.map(([{ namespace }]) => this.#keyOf(namespace)));
+    for (const key of this.#keys) {
+      if (remaining.has(key)) continue;
+      yield* this.#checks.setInSteps(key, []);
+      this.#keys.delete(key);
+    }
+    for (const group of groups) {
+      const key = this.#keyOf(group[0].namespace);
+      this.#keys.add(key);
+      yield* this.#checks.setInSteps(
+        key,
         group.map(({ host, check, addresses }) => ({
           host,
           check: {
@@ -42,34 +50,49 @@ export class PeerProbes {
           },
         })),
       );
+    }
+  }
+
+  stop(): void {
+    for (const key of this.#keys) this.#checks.set(key, []);
+    this.#keys.clear();
+    this.#candidates = [];
   }
 
   /** Restarts the probes of the addresses that have begun to fail since these verdicts. */
-  forgetNewFailures(published: readonly ObservedAddress[]): void {
+  *forgetNewFailures(published: readonly ObservedAddress[]): Steps {
     const failingIn = (verdicts: readonly ObservedAddress[]): ReadonlySet<string> =>
       new Set(
         verdicts.flatMap(({ host, address, state }) => (state === "failing" ? `${host} ${address}` : [])),
       );
-    const [before, now] = [failingIn(published), failingIn(this.verdicts())];
+    const [before, now] = [failingIn(published), failingIn(yield* this.verdicts())];
     const isTrusted = (id: string): boolean => before.has(id) || !now.has(id);
     const all = this.#candidates;
-    this.set(
+    yield* this.set(
       all.map((each) => ({
         ...each,
         addresses: each.addresses.filter((address) => isTrusted(`${each.host} ${address}`)),
       })),
     );
-    this.set(all);
+    yield* this.set(all);
   }
 
-  verdicts(): readonly ObservedAddress[] {
-    return this.#candidates.flatMap(({ host, namespace, check, addresses }) => {
+  *verdicts(): Steps<readonly ObservedAddress[]> {
+    const verdicts: ObservedAddress[] = [];
+    for (const { host, namespace, check, addresses } of this.#candidates) {
       const verdictOf = this.#checks.verdictsOf(this.#keyOf(namespace));
-      return addresses.map((address) => {
+      for (const address of addresses) {
         const { state = "unknown", cause } = verdictOf(host, address, this.#permitted(check)) ?? {};
-        return { host, address, state: state === "disabled" ? "notAllowed" : state, ...(cause && { cause }) };
-      });
-    });
+        verdicts.push({
+          host,
+          address,
+          state: state === "disabled" ? "notAllowed" : state,
+          ...(cause && { cause }),
+        });
+        yield;
+      }
+    }
+    return verdicts;
   }
 
   /** Without permission to read bodies, the status code is still checked. Headers from a peer are never sent. */

@@ -1,4 +1,4 @@
-import { DnsError, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
+import { DnsError, WorkSlices, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
 import type { Clock, Endpoint } from "@meridian/runtime";
 import { serialIn } from "../peers/soa-response.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
@@ -101,7 +101,7 @@ export class ReportReader {
       .finally(cancel);
     signal.throwIfAborted();
     if (result?.kind !== "whole") return "zone transfers over TCP fail";
-    const report = parseReportRecords(result.sets);
+    const report = await new WorkSlices(clock).finish(parseReportRecords(result.sets));
     if (report === undefined) return "its report is invalid";
     if (report.geoTag !== geoTag)
       return `its address belongs to ${report.geoTag === undefined ? "a witness" : `the cluster ${report.geoTag}`}`;

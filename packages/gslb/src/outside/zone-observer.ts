@@ -1,9 +1,10 @@
-import type { TsigKey } from "@meridian/dns";
+import { WorkSlices, type TsigKey } from "@meridian/dns";
 import type { Endpoint, Logger } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { HealthChecks } from "../checks/health-checks.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { ObservationTable } from "./observation-table.ts";
+import { ObservationTable, type ZoneReports } from "./observation-table.ts";
 import { ObserverLink } from "./observer-link.ts";
 import type { Candidate, ObservedCluster, ObserverReport } from "./observer-report.ts";
 import { PeerProbes } from "./peer-probes.ts";
@@ -27,6 +28,8 @@ export interface ZoneObserverOptions extends ReportReaderOptions {
   readonly log: Logger;
   readonly checks: HealthChecks;
   readonly tasks: TaskScope;
+  /** Called for each candidate's host whose observations may have changed. */
+  readonly onChange: (host: string) => void;
 }
 
 /** `idle` applies while no cluster has candidates. */
@@ -40,7 +43,8 @@ export class ZoneObserver {
   /** The failures that were last logged, by counterpart. */
   readonly #logged = new Map<string, string | undefined>();
   #report: ObserverReport;
-  #table = new ObservationTable(new Map());
+  #table = new ObservationTable();
+  #isBuildingTable = false;
   /** What `#report` and `#table` were built from. */
   #reportInputs: readonly unknown[] = [];
   #tableInputs: readonly unknown[] = [];
@@ -91,9 +95,9 @@ export class ZoneObserver {
     }
   }
 
-  /** Rebuilds the report and the table if their inputs have changed. @returns the candidates' hosts whose observations may have changed */
-  update(candidates: readonly Candidate[]): readonly string[] {
-    const { self, isWitness } = this.#options;
+  /** Rebuilds the report and the table if their inputs have changed. While a table is being built, the next one is left to a later call. */
+  update(candidates: readonly Candidate[]): void {
+    const { self, isWitness, clock, tasks } = this.#options;
     const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
     const reaches = isWitness
       ? links.flatMap(({ name, link }) => (link.isLost ? [] : name.toLowerCase()))
@@ -116,13 +120,27 @@ export class ZoneObserver {
       ...links.map(({ name, link }) => [name, link.reader.reports] as const),
     ]);
     const tableInputs = [...reports.values()].flat();
-    if (areSame(tableInputs, this.#tableInputs)) return [];
-    const [before, after] = [this.#table, new ObservationTable(reports)];
+    if (this.#isBuildingTable || areSame(tableInputs, this.#tableInputs)) return;
     this.#tableInputs = tableInputs;
-    this.#table = after;
-    return candidates
-      .map(({ host }) => host)
-      .filter((host) => before.fingerprint(host) !== after.fingerprint(host));
+    tasks.start("index observations", () =>
+      new WorkSlices(clock).finish(this.#replaceTable(reports, candidates)),
+    );
+  }
+
+  *#replaceTable(reports: ZoneReports, candidates: readonly Candidate[]): Steps {
+    this.#isBuildingTable = true;
+    try {
+      const table = yield* ObservationTable.build(reports);
+      const changed: string[] = [];
+      for (const { host } of candidates) {
+        if (this.#table.fingerprint(host) !== table.fingerprint(host)) changed.push(host);
+        yield;
+      }
+      this.#table = table;
+      for (const host of changed) this.#options.onChange(host);
+    } finally {
+      this.#isBuildingTable = false;
+    }
   }
 
   close(): void {

@@ -147,10 +147,14 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   });
   inputs.checks.on("change", (key) => gslbs.enqueueUrgent(key));
   inputs.outside.on("change", (host) => gslbs.enqueueHost(host));
+  const seen = new WeakSet<object>();
   gslbs.on("records", (key) => {
     const hosts = gslbs.plans.get(key)?.plan.hosts ?? [];
+    // The event can repeat for one plan. Starting again would put the work behind the next plan, which replaces it.
+    if (hosts.length > 0 && seen.has(hosts)) return;
+    seen.add(hosts);
     gslbs.slices.replace(`${key} checks`, inputs.checks.setInSteps(key, hosts));
-    inputs.outside.set(key, hosts);
+    gslbs.slices.replace(`${key} outside checks`, inputs.outside.setInSteps(key, hosts));
   });
   inputs.geo.on("change", () =>
     gslbs.enqueueWhere((gslb) => strategyKind(gslb.spec?.strategy?.type)?.usesLocation === true),
