@@ -93,7 +93,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
     this.#known = undefined;
     for (let attempt = 1; ; attempt++) {
       const stored = decode(current?.data?.[key]);
-      const claimed = chooseSerial(stored, claim);
+      const claimed = chooseSerial(stored, claim.captureContent(), claim);
       try {
         this.#known = isStored(claimed, stored)
           ? current
@@ -141,9 +141,9 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
 
 function chooseSerial(
   stored: StoredSerial | undefined,
-  { captureContent, last, now }: SerialClaim,
+  digest: string,
+  { last, now }: Pick<SerialClaim, "last" | "now">,
 ): ClaimedSerial {
-  const digest = captureContent();
   // The stored serial may be older than the one served, if a backup was restored.
   const isOlder = last !== undefined && (stored === undefined || isNewerSerial(last.serial, stored.serial));
   const newest = isOlder ? last : stored;
