@@ -5,7 +5,7 @@ import { zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
-import type { LocalHost } from "./local-hosts.ts";
+import type { GslbFault, LocalHost } from "./local-hosts.ts";
 
 /** The ready and total endpoints of Services, by `namespace/name`. */
 export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;
@@ -13,7 +13,7 @@ export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; reado
 /** Builds what the operator's `/explain` would return, as far as API objects record it. */
 export function publishedExplanation(
   local: LocalHost,
-  { name: geoTag, published }: ClusterFacts,
+  { name: geoTag, published, gslbFaults }: ClusterFacts,
   counts: EndpointCounts | undefined,
 ): PublishedExplanation {
   const { host, gslb, record, policy, health, answer } = local;
@@ -55,7 +55,7 @@ export function publishedExplanation(
         ...omitUndefined({ ttl: policy?.ttlSeconds ?? local.ttlSeconds }),
       };
     }),
-    conditions: local.faults,
+    conditions: [...new Set([...local.faults, ...gslbFaults.filter((fault) => isRejection(fault, host))])],
   });
 }
 
@@ -64,4 +64,9 @@ function problemOf({ host, health, answer, isEndpointOutdated }: LocalHost): str
   if (isEndpointOutdated)
     return "the DNSEndpoint's records and decision are outdated, so only the Gslb's status is shown";
   return answer === undefined ? "the host has no records; see the Gslb's conditions" : undefined;
+}
+
+/** A conflict over a host is a condition of the Gslb that lost it, not of its owner. */
+function isRejection({ type, hosts }: GslbFault, host: string): boolean {
+  return type === "Accepted" && hosts.includes(host);
 }

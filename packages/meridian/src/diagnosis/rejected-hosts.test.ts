@@ -20,9 +20,14 @@ for (const [reason, host] of [
     await fleet.pass(20_000);
     const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
     assert.deepEqual(view.fleet().problems.find((problem) => problem.reason === reason)?.hosts, [host]);
-    const { problems } = await fleet.complete(view.host(`app.${zone}`));
+    const { problems, clusters } = await fleet.complete(view.host(`app.${zone}`));
     assert.equal(
       problems.some((problem) => problem.reason === reason),
       reason === "HostConflict",
+    );
+    const { warnings } = clusters.find(({ cluster }) => cluster === "eu")!.explanation!;
+    assert.equal(
+      warnings.filter((text) => text.includes(`${reason}:`)).length,
+      reason === "HostConflict" ? 1 : 0,
     );
   });
