@@ -79,12 +79,17 @@ export const historyCommand: Command = {
     for (const warning of warningsOf(history)) terminal.printError(warning);
     const served = view.rows().map((row) => row.host);
     if (host !== undefined && history.entries.length === 0 && !served.includes(host))
-      terminal.printError(
-        `warning: no cluster serves ${host}${suggestion(host, served).replace("\n", ". ")}`,
-      );
+      terminal.printError(`warning: no cluster serves ${host}${adviceFor(host, served, view)}`);
     return 0;
   },
 };
+
+function adviceFor(host: string, served: readonly string[], view: Diagnosis): string {
+  // A refused host often differs from a served one by a single character, like a typo.
+  if (view.fleet().problems.some(({ reason }) => reason === "OverBudget"))
+    return '. It may belong to an object that exceeds the memory budget; see "meridian status".';
+  return suggestion(host, served).replace("\n", ". ");
+}
 
 /** Returns a function that prints the entries that are new, or that have moved further hosts. */
 function follower(
