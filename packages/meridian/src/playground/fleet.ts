@@ -105,9 +105,10 @@ export class Fleet {
   /** Removes `fleet.json` and stops all processes. Kills them when `forced` aborts. */
   async stop(forced: AbortSignal): Promise<void> {
     this.#published = false;
-    await this.#writing;
-    await rm(join(this.#options.folder, fleetFileName), { force: true });
-    await Promise.all([...this.#children.values()].map((child) => child.stop(forced)));
+    // Before any wait: a signal to the process group also ends the children, which would then be restarted.
+    const stopped = [...this.#children.values()].map((child) => child.stop(forced));
+    const removed = this.#writing.then(() => rm(join(this.#options.folder, fleetFileName), { force: true }));
+    await Promise.all([...stopped, removed]);
   }
 
   describe(): FleetFile {
