@@ -23,12 +23,14 @@ import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { Sample } from "../report/sample.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
+import { annotatedGslb, checkedAddress } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
 import {
   gslbsByLabel,
   largeEndpoint,
   largeGslb,
+  polledGslb,
   setReady,
   tenantNamespace,
   type TenantLoad,
@@ -59,7 +61,7 @@ const results: SingleSection = {
   frame: {
     title: "Fairness benchmark",
     reading: [
-      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
+      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
       "- A failover is timed from the API server's response until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
@@ -110,6 +112,8 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
   const cases = [
     ...sizes.map((hosts) => caseOf(largeGslb(hosts), hosts > defaultLimit.hostsMax ? 512 : defaultLimit.MiB)),
     ...[
+      polledGslb(2 * gslbs),
+      annotatedGslb(2 * gslbs),
       largeEndpoint(endpointNames),
       gslbsByLabel(gslbs),
       ...excessiveLoads(gslbs),
@@ -136,7 +140,7 @@ async function measureLoad(
   await using fleet = new FootprintFleet(plane, 1);
   const prepared = await fleet.prepare();
   fleet.peer.lowerPriority();
-  await fleet.shareKey();
+  if (load.isPolled !== true) await fleet.shareKey();
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
   const metadata = { name: tenantNamespace };
@@ -145,7 +149,7 @@ async function measureLoad(
     await each.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
   const { address } = fleet;
   await using volume = await memoryVolume();
-  const args = [...(prepared.args ?? []), "--rate-limit=off"];
+  const args = [...(prepared.args ?? []), "--rate-limit=off", `--health-check-networks=${checkedAddress}/32`];
   await using operator = await startContainer(
     image,
     withLimitAndSnapshot({ ...prepared, args }, limitMiB, volume.folder),

@@ -21,15 +21,20 @@ export interface TenantLoad {
   readonly steps: readonly TenantStep[];
   /** Whether the loss of a peer affects its answers. */
   readonly followsPeers: boolean;
+  /** Whether the operator lacks the peer key, and must query the peer for each host. */
+  readonly isPolled?: boolean;
 }
 
 const shared = "shared";
+export const sharedPlace: Readonly<Record<"namespace" | "name", string>> = {
+  namespace: tenantNamespace,
+  name: shared,
+};
 export const hostOf = (index: number): string => `h${index}.${benchZone}`;
 const counted = (count: number): string => count.toLocaleString("en-US");
 export const indexes = (count: number): number[] => [...Array(count).keys()];
 
 export function largeGslb(hosts: number): TenantLoad {
-  const place = { namespace: tenantNamespace, name: shared };
   const name = hostOf(hosts - 1);
   const rules = indexes(hosts).map((index) => ({ host: hostOf(index) }));
   const spec = { defaultBackend: { service: { name: shared, port: { name: "http" } } }, rules };
@@ -45,18 +50,18 @@ export function largeGslb(hosts: number): TenantLoad {
       apply: async (client) => {
         const metadata = { name: "successor", annotations: exposing("192.0.2.12") };
         await create(client, types.gslb, { ...roundRobin, metadata });
-        await client.delete(types.gslb, place);
+        await client.delete(types.gslb, sharedPlace);
       },
       answer: { name, target: "192.0.2.12" },
     },
     {
       name: "deleted, while the peer keeps it",
-      apply: (client) => client.delete(types.gslb, { ...place, name: "successor" }),
+      apply: (client) => client.delete(types.gslb, { ...sharedPlace, name: "successor" }),
       answer: { name: `localtargets-${name}`, target: undefined },
     },
     {
       name: "fails at the peer, without a local Gslb",
-      apply: (client) => setReady(client, place, false),
+      apply: (client) => setReady(client, sharedPlace, false),
       answer: { name, target: undefined },
       isAtPeer: true,
     },
@@ -71,14 +76,14 @@ export function largeGslb(hosts: number): TenantLoad {
         const annotations = { ...exposing("192.0.2.13"), "meridian/failback-delay": "1m" };
         const strategy = { type: "failover", primaryGeoTag: ownTag };
         const body = { metadata: { annotations }, spec: { strategy } };
-        return client.patch(types.gslb, place, { type: "merge", body });
+        return client.patch(types.gslb, sharedPlace, { type: "merge", body });
       },
       answer: { name, target: "192.0.2.13" },
     },
     {
       name: "loses half of its hosts",
       apply: (client) =>
-        client.patch(types.ingress, place, {
+        client.patch(types.ingress, sharedPlace, {
           type: "merge",
           body: { spec: { rules: rules.slice(0, hosts / 2) } },
         }),
@@ -87,6 +92,17 @@ export function largeGslb(hosts: number): TenantLoad {
   ];
   const steps = [...healthSteps, ...ownerSteps];
   return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
+}
+
+/** Leaves out the changes of ownership, because they concern the hosts that a peer declares in a zone transfer. */
+export function polledGslb(hosts: number): TenantLoad {
+  const { name, steps } = largeGslb(hosts);
+  return {
+    name: `${name}, without the peer key`,
+    steps: steps.slice(0, steps.findIndex((step) => step.name === "recovers") + 1),
+    followsPeers: true,
+    isPolled: true,
+  };
 }
 
 export function gslbsByLabel(count: number): TenantLoad {
@@ -105,7 +121,6 @@ export function gslbsByLabel(count: number): TenantLoad {
 }
 
 export function largeEndpoint(names: number): TenantLoad {
-  const place = { namespace: tenantNamespace, name: shared };
   const specOf = (target: string): object => ({
     endpoints: indexes(names).map((index) => ({
       dnsName: hostOf(index),
@@ -121,15 +136,15 @@ export function largeEndpoint(names: number): TenantLoad {
   const object = {
     apiVersion: "externaldns.k8s.io/v1alpha1",
     kind: "DNSEndpoint",
-    metadata: { ...place, labels: { "k8gb.io/dnstype": "local" } },
+    metadata: { ...sharedPlace, labels: { "k8gb.io/dnstype": "local" } },
     spec: specOf("192.0.2.10"),
   };
   const steps = [
     step("created", "192.0.2.10", (client) => create(client, types.endpoint, object)),
     step("changed", "192.0.2.11", (client) =>
-      client.patch(types.endpoint, place, { type: "merge", body: { spec: specOf("192.0.2.11") } }),
+      client.patch(types.endpoint, sharedPlace, { type: "merge", body: { spec: specOf("192.0.2.11") } }),
     ),
-    step("deleted", undefined, (client) => client.delete(types.endpoint, place)),
+    step("deleted", undefined, (client) => client.delete(types.endpoint, sharedPlace)),
   ];
   return { name: `One DNSEndpoint with ${counted(names)} names`, steps, followsPeers: false };
 }
@@ -145,7 +160,6 @@ export function setReady(
 
 /** All hosts share one Service, so that one write changes the health of all. */
 function gslbSteps(name: string, createGslbs: TenantStep["apply"]): readonly TenantStep[] {
-  const place = { namespace: tenantNamespace, name: shared };
   const createAll = async (client: KubeClient): Promise<void> => {
     await create(client, types.service, service(shared));
     await create(client, types.slice, slice(shared, true));
@@ -156,7 +170,7 @@ function gslbSteps(name: string, createGslbs: TenantStep["apply"]): readonly Ten
     const step = (
       what: string,
       isReady: boolean,
-      apply: TenantStep["apply"] = (client) => setReady(client, place, isReady),
+      apply: TenantStep["apply"] = (client) => setReady(client, sharedPlace, isReady),
     ): TenantStep => ({
       name: isAtPeer ? `${what} at the peer` : what,
       apply,

@@ -1,0 +1,64 @@
+import { once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
+import { types } from "../../test/simulation/fleet/application.ts";
+import { ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import { largeGslb, setReady, sharedPlace, type TenantLoad, type TenantStep } from "./tenant-loads.ts";
+
+/** The only address that the operator may probe. */
+export const checkedAddress = "127.0.0.1";
+
+/** A large Gslb with the annotations that add work for each host. */
+export function annotatedGslb(hosts: number): TenantLoad {
+  const large = largeGslb(hosts);
+  const created = large.steps[0]!;
+  const step = (name: string, target: string | undefined, apply: TenantStep["apply"]): TenantStep => ({
+    name,
+    apply,
+    answer: { name: created.answer.name, target },
+  });
+  // It accepts connections, and fails every TLS handshake.
+  const server = createServer((socket) => socket.destroy()).unref();
+  const steps = [
+    created,
+    step("gets a TCP health check", checkedAddress, async (client) => {
+      await once(server.listen(0, checkedAddress), "listening");
+      await annotate({
+        "k8gb.io/exposed-ip-addresses": checkedAddress,
+        "meridian/health-check": "tcp",
+        "meridian/health-check-port": String((server.address() as AddressInfo).port),
+        "meridian/health-check-from-outside": "true",
+        "meridian/health-check-interval": "2s",
+        "meridian/health-check-timeout": "1s",
+      })(client);
+    }),
+    step("an HTTPS check for each host fails", undefined, annotate({ "meridian/health-check": "https" })),
+    step("the TCP check passes", checkedAddress, annotate({ "meridian/health-check": "tcp" })),
+    step("the TCP check fails", undefined, async () => server.close()),
+    step(
+      "gets weights, delays and a fallback",
+      "192.0.2.14",
+      annotate({
+        "k8gb.io/exposed-ip-addresses": "192.0.2.14",
+        "meridian/weights": `${ownTag}=3,${peerTag}=1`,
+        "meridian/slow-start": "1m",
+        "meridian/failback-delay": "1m",
+        "meridian/deletion-grace": "5m",
+        "meridian/fallback-addresses": "192.0.2.15",
+      }),
+    ),
+    step("fails", "192.0.2.15", (client) => setReady(client, sharedPlace, false)),
+    step("recovers", "192.0.2.14", (client) => setReady(client, sharedPlace, true)),
+    large.steps.find(({ isAtPeer }) => isAtPeer)!,
+    step("gets a split-brain threshold", "192.0.2.14", (client) => {
+      const body = { spec: { strategy: { splitBrainThresholdSeconds: 2 } } };
+      return client.patch(types.gslb, sharedPlace, { type: "merge", body });
+    }),
+    step("deleted with a grace period", "192.0.2.14", (client) => client.delete(types.gslb, sharedPlace)),
+  ];
+  return { name: `${large.name} and annotations`, steps, followsPeers: true };
+}
+
+function annotate(annotations: Record<string, string>): TenantStep["apply"] {
+  return (client) =>
+    client.patch(types.gslb, sharedPlace, { type: "merge", body: { metadata: { annotations } } });
+}
