@@ -33,6 +33,7 @@ interface MonitoredZone {
   readonly agreement: ZoneAgreement;
   /** In monotonic milliseconds. */
   readonly startedAtMs: number;
+  isReporting?: boolean;
   /** As last published. */
   identity?: ClusterIdentity;
 }
@@ -101,7 +102,11 @@ export class AnswerMonitor {
         tasks.start("compare answers", async () => {
           const geoTags = peers.sessions(zone).map(({ geoTag }) => geoTag);
           await monitored.agreement.compare(geoTags, clock.monotonicMs());
-          await new WorkSlices(backgroundClock(clock)).finish(this.#report(zone, monitored));
+          // An older report must not end after a newer one.
+          if (monitored.isReporting === true) return;
+          monitored.isReporting = true;
+          const reported = new WorkSlices(backgroundClock(clock)).finish(this.#report(zone, monitored));
+          await reported.finally(() => (monitored.isReporting = false));
         });
       }
       await clock.sleep(roundMs, signal);

@@ -45,7 +45,7 @@ async function setUp(
 
   const tasks = new TaskScope(silentLogger);
   const { clock, random, network: simulated } = operator.runtime;
-  const warnings: object[] = [];
+  const warnings: { message: string; furtherHosts?: number }[] = [];
   const log = {
     ...silentLogger,
     warn: (message: string, fields = {}) => void warnings.push({ message, ...fields }),
@@ -311,7 +311,8 @@ test("a probe that many hosts share gives one event per Gslb, and a limited numb
   await advance(20_000);
   assert.deepEqual([state("a/large", "h499"), state("b/app")], Array(2).fill("failing: no response"));
   assert.deepEqual(changes, ["a/large", "b/app"]);
-  assert.deepEqual(warnings.slice(20), [
-    { message: "health checks of further hosts have changed", hosts: 481 },
-  ]);
+  assert.deepEqual(
+    warnings.map(({ furtherHosts }) => furtherHosts),
+    [...Array(19), 481],
+  );
 });

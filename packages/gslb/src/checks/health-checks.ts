@@ -168,18 +168,28 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   }
 
   #report(changes: readonly VerdictChange[]): void {
-    const toLog = changes.filter(({ from, to }) => from === "failing" || to === "failing");
-    for (const change of toLog.slice(0, loggedChangesMax)) this.#logChange(change);
-    if (toLog.length > loggedChangesMax)
-      this.#log.warn("health checks of further hosts have changed", {
-        hosts: toLog.length - loggedChangesMax,
+    const failed = changes.filter(({ to }) => to === "failing");
+    const recovered = changes.filter(({ from, to }) => from === "failing" && to !== "failing");
+    for (const group of [failed, recovered])
+      group.slice(0, loggedChangesMax).forEach((change, at, logged) => {
+        const isLast = at === logged.length - 1;
+        this.#logChange(change, isLast ? group.length - logged.length : 0);
       });
     for (const key of new Set(changes.map(({ check }) => check.key))) this.emit("change", key);
   }
 
   /** Only the log has the details, because tenants cannot read it. */
-  #logChange({ check: { key, host, planned, settings }, result, to }: VerdictChange): void {
-    const fields = { [this.#keyField]: key, host, address: planned.address, port: settings.port };
+  #logChange(
+    { check: { key, host, planned, settings }, result, to }: VerdictChange,
+    furtherHosts: number,
+  ): void {
+    const fields = {
+      [this.#keyField]: key,
+      host,
+      address: planned.address,
+      port: settings.port,
+      ...(furtherHosts > 0 && { furtherHosts }),
+    };
     const detail = result.kind === "failed" ? result.detail : `status ${result.status}`;
     if (to === "failing") this.#log.warn("health check is failing", { ...fields, detail });
     else this.#log.info("health check passes again", fields);

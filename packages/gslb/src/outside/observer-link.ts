@@ -80,7 +80,7 @@ export class ObserverLink {
       if (this.#succeededAtMs >= this.#distrustUntilMs) this.#distrustUntilMs = undefined;
       yield* this.#probes.forgetNewFailures(this.observed ?? []);
     } else if (!(yield* areSameLists(verdicts, this.observed))) this.observed = verdicts;
-    yield* this.#probes.set(candidates);
+    yield* this.#probes.setInSteps(candidates);
   }
 
   /** Keeps both sides' verdicts through the peer's announced restart, and for their usual lifetime afterwards. */

@@ -25,7 +25,7 @@ export class PeerProbes {
   }
 
   /** Probes exactly these candidates. If the steps are cancelled, only `stop` may follow. */
-  *set(candidates: readonly Candidate[]): Steps {
+  *setInSteps(candidates: readonly Candidate[]): Steps {
     if (candidates === this.#candidates) return;
     const isSame = yield* areSameLists(candidates, this.#candidates);
     this.#candidates = candidates;
@@ -68,13 +68,13 @@ export class PeerProbes {
     const [before, now] = [failingIn(published), failingIn(yield* this.verdicts())];
     const isTrusted = (id: string): boolean => before.has(id) || !now.has(id);
     const all = this.#candidates;
-    yield* this.set(
+    yield* this.setInSteps(
       all.map((each) => ({
         ...each,
         addresses: each.addresses.filter((address) => isTrusted(`${each.host} ${address}`)),
       })),
     );
-    yield* this.set(all);
+    yield* this.setInSteps(all);
   }
 
   *verdicts(): Steps<readonly ObservedAddress[]> {

@@ -43,9 +43,9 @@ test("no check is left running if a peer's probes are stopped at any step of an 
       checks.verdictsOf(`us:${namespace}/${zone}`)(host, address),
     );
   for (let count = 1; count < 10; count++) {
-    finish(probes.set(before));
+    finish(probes.setInSteps(before));
     assert.deepEqual(running(), before);
-    const steps = probes.set(after);
+    const steps = probes.setInSteps(after);
     for (let step = 0; step < count; step++) steps.next();
     probes.stop();
     assert.deepEqual(running(), []);

@@ -44,7 +44,7 @@ export class ZoneObserver {
   readonly #logged = new Map<string, string | undefined>();
   #report: ObserverReport;
   #table = new ObservationTable();
-  #isBuildingTable = false;
+  #tableBuild: Steps | undefined;
   /** What `#report` and `#table` were built from. */
   #reportInputs: readonly unknown[] = [];
   #tableInputs: readonly unknown[] = [];
@@ -95,7 +95,7 @@ export class ZoneObserver {
     }
   }
 
-  /** Rebuilds the report and the table if their inputs have changed. While a table is being built, the next one is left to a later call. */
+  /** Rebuilds the report and the table if their inputs have changed. */
   update(candidates: readonly Candidate[]): void {
     const { self, isWitness, clock, tasks } = this.#options;
     const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
@@ -120,15 +120,13 @@ export class ZoneObserver {
       ...links.map(({ name, link }) => [name, link.reader.reports] as const),
     ]);
     const tableInputs = [...reports.values()].flat();
-    if (this.#isBuildingTable || areSame(tableInputs, this.#tableInputs)) return;
+    if (this.#tableBuild !== undefined || areSame(tableInputs, this.#tableInputs)) return;
     this.#tableInputs = tableInputs;
-    tasks.start("index observations", () =>
-      new WorkSlices(clock).finish(this.#replaceTable(reports, candidates)),
-    );
+    const steps = (this.#tableBuild = this.#replaceTable(reports, candidates));
+    tasks.start("index observations", () => new WorkSlices(clock).finish(steps));
   }
 
   *#replaceTable(reports: ZoneReports, candidates: readonly Candidate[]): Steps {
-    this.#isBuildingTable = true;
     try {
       const table = yield* ObservationTable.build(reports);
       const changed: string[] = [];
@@ -139,11 +137,14 @@ export class ZoneObserver {
       this.#table = table;
       for (const host of changed) this.#options.onChange(host);
     } finally {
-      this.#isBuildingTable = false;
+      this.#tableBuild = undefined;
     }
+    // Reports may have arrived meanwhile.
+    this.update(this.#report.candidates);
   }
 
   close(): void {
+    this.#tableBuild?.return();
     for (const name of this.#links.keys()) this.#close(name);
   }
 

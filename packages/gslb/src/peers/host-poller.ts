@@ -181,7 +181,7 @@ export class HostPoller {
     }
   }
 
-  /** Without the limit, frequent changes would add queries faster than lost ones time out, until this process stalls. */
+  /** Without `parallelHostsInAll`, frequent changes would add queries faster than lost ones time out, until this process stalls. */
   get #mustWait(): boolean {
     return this.#awaitedHosts >= parallelHostsInAll || this.#batches.now.isPaused;
   }

@@ -1,31 +1,34 @@
 import type { Clock } from "@meridian/runtime";
 
-/** Each host takes two or three queries. */
-const hostsPerBatch = 16;
+/** A batch grows with the time that other work ran before it, so that a busy event loop cannot starve the queries. */
+const batchHosts = { min: 16, perMs: 2, max: 64 };
 /** Queries allocate memory, which prolongs a garbage collection's final pause. They cannot wait for it, as a failover may depend on them. */
 const pauseDuringCollectionMs = 50;
 
 /** Splits the queries for many hosts into batches, and lets other work run between them. */
 export class QueryBatches {
-  readonly #clock: Pick<Clock, "after" | "garbageCollection">;
+  readonly #clock: Clock;
   readonly #onResume: () => void;
-  #hosts = 0;
+  #hostsLeft = batchHosts.min;
 
-  constructor(clock: Pick<Clock, "after" | "garbageCollection">, onResume: () => void) {
+  constructor(clock: Clock, onResume: () => void) {
     this.#clock = clock;
     this.#onResume = onResume;
   }
 
   get isPaused(): boolean {
-    return this.#hosts >= hostsPerBatch;
+    return this.#hostsLeft <= 0;
   }
 
   /** Counts a host that is being queried. The last one of a batch starts the pause. */
   add(): void {
-    if (++this.#hosts !== hostsPerBatch) return;
-    const isCollecting = this.#clock.garbageCollection?.() !== undefined;
-    this.#clock.after(isCollecting ? pauseDuringCollectionMs : 0, () => {
-      this.#hosts = 0;
+    if (--this.#hostsLeft !== 0) return;
+    const pauseMs = this.#clock.garbageCollection?.() === undefined ? 0 : pauseDuringCollectionMs;
+    const dueAtMs = this.#clock.monotonicMs() + pauseMs;
+    this.#clock.after(pauseMs, () => {
+      const { min, perMs, max } = batchHosts;
+      const waitedMs = this.#clock.monotonicMs() - dueAtMs;
+      this.#hostsLeft = Math.min(Math.max(min, Math.floor(perMs * waitedMs)), max);
       this.#onResume();
     });
   }

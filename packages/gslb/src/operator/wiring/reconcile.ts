@@ -150,11 +150,12 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
   const seen = new WeakSet<object>();
   gslbs.on("records", (key) => {
     const hosts = gslbs.plans.get(key)?.plan.hosts ?? [];
-    // The event can repeat for one plan. Starting again would put the work behind the next plan, which replaces it.
+    // Ignore repeated events for one plan. Restarting these jobs would move them to the back of the queue, and could starve them.
     if (hosts.length > 0 && seen.has(hosts)) return;
     seen.add(hosts);
     gslbs.slices.replace(`${key} checks`, inputs.checks.setInSteps(key, hosts));
-    gslbs.slices.replace(`${key} outside checks`, inputs.outside.setInSteps(key, hosts));
+    // The prefix gives it its own queue. Peers must learn of a withdrawal without waiting for the namespace's other plans.
+    gslbs.slices.replace(`outside checks of ${key}`, inputs.outside.setInSteps(key, hosts));
   });
   inputs.geo.on("change", () =>
     gslbs.enqueueWhere((gslb) => strategyKind(gslb.spec?.strategy?.type)?.usesLocation === true),

@@ -57,7 +57,7 @@ test("the longest names of a long zone survive a relay, also after a serial rese
       sets: content,
       server,
     });
-    finish(relayed.update(direct, serial));
+    finish(relayed.updateInSteps(direct, serial));
     const served = relayed.current!;
     const transfer = { kind: "whole", soa: served.soa, sets: [...served.recordSets()], server } as const;
     applyTransfer(copy, withOrigin(transfer, `_localtargets.${zone}`));
@@ -78,13 +78,13 @@ test("a relayed zone changes only in the last step, to the content that the view
     return [relayed.current!.serial, ...new Set(sets.flatMap(({ data }) => data))].join(" ");
   };
   setAll("192.0.2.1");
-  finish(relayed.update(view, 3e9));
+  finish(relayed.updateInSteps(view, 3e9));
   setAll("192.0.2.2");
   const between: string[] = [];
-  for (const steps = relayed.update(view, 3e9 + 5); !steps.next().done; setAll("192.0.2.3"))
+  for (const steps = relayed.updateInSteps(view, 3e9 + 5); !steps.next().done; setAll("192.0.2.3"))
     between.push(served());
   assert.ok(between.length >= 10);
   assert.deepEqual([...new Set(between), served()], ["3000000000 192.0.2.1", "3000000005 192.0.2.2"]);
-  finish(relayed.update(view, 3e9 + 6));
+  finish(relayed.updateInSteps(view, 3e9 + 6));
   assert.equal(served(), "3000000006 192.0.2.3");
 });

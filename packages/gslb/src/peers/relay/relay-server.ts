@@ -21,6 +21,13 @@ export interface RelayServerOptions {
   readonly isWithheld: () => boolean;
 }
 
+interface HeldZone {
+  readonly zone: RelayedZone;
+  readonly cancelDrop: () => void;
+  /** The latest update, which the next one waits for. */
+  readonly updated: Promise<void>;
+}
+
 /** A relayed zone is dropped when it has not been transferred for this long. */
 const unusedMs = 300_000;
 /** A large update gets longer slices after this time, because a cluster is waiting for it. */
@@ -34,19 +41,13 @@ export class RelayServer implements Disposable {
   /** For `Authority.onSignedQuery`. */
   readonly intercept: RequestInterceptor;
   readonly #options: RelayServerOptions;
-  readonly #zones = new Map<string, { readonly zone: RelayedZone; readonly cancelDrop: () => void }>();
-  #lastUpdate = Promise.resolve();
-  #isClosed = false;
+  readonly #zones = new Map<string, HeldZone>();
 
   constructor(options: RelayServerOptions) {
     this.#options = options;
     this.intercept = servePrivateZones(options.clock, {
       labelPrefix: relayLabelPrefix,
-      beforeTransfer: (origin) => {
-        const updated = this.#lastUpdate.then(() => this.#update(origin));
-        this.#lastUpdate = updated.catch(() => {});
-        return updated;
-      },
+      beforeTransfer: (origin) => this.#update(origin),
       zone: (origin) => this.#session(origin)?.relayReport && this.#zones.get(origin)?.zone.current,
       soaSections: (origin) => {
         const report = this.#session(origin)?.relayReport;
@@ -63,25 +64,28 @@ export class RelayServer implements Disposable {
   [Symbol.dispose](): void {
     for (const { cancelDrop } of this.#zones.values()) cancelDrop();
     this.#zones.clear();
-    this.#isClosed = true;
   }
 
   #session(origin: string): RelayedSession | undefined {
-    if (this.#isClosed || this.#options.isWithheld()) return undefined;
+    if (this.#options.isWithheld()) return undefined;
     const sessions = this.#options.sessions(origin.slice(origin.indexOf(".") + 1));
     return sessions.find(({ geoTag, zone }) => relayOrigin(geoTag, zone) === origin);
   }
 
   async #update(origin: string): Promise<void> {
+    const { clock } = this.#options;
     const session = this.#session(origin);
-    const report = session?.relayReport;
-    if (session === undefined || report === undefined) return;
+    if (session?.relayReport === undefined) return;
     const known = this.#zones.get(origin);
     known?.cancelDrop();
     const zone = known?.zone ?? new RelayedZone(origin, session.zone);
-    const cancelDrop = this.#options.clock.after(unusedMs, () => this.#zones.delete(origin));
-    this.#zones.set(origin, { zone, cancelDrop });
-    const slices = new WorkSlices(this.#options.clock, updateDueMs);
-    await slices.finish(zone.update(session.transferredView, report.serial));
+    const cancelDrop = clock.after(unusedMs, () => this.#zones.delete(origin));
+    const update = async (): Promise<void> => {
+      const { transferredView: view, relayReport: report } = session;
+      if (report) await new WorkSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));
+    };
+    const updated = known?.updated.then(update, update) ?? update();
+    this.#zones.set(origin, { zone, cancelDrop, updated });
+    await updated;
   }
 }

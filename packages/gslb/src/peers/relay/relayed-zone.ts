@@ -32,7 +32,7 @@ export class RelayedZone {
    * Gives the zone the serial, and the content that the view has at the first step. Only changed names are rebuilt, which also
    * yields the IXFR. Updates must not overlap.
    */
-  *update(view: ViewContent, serial: number): Steps {
+  *updateInSteps(view: ViewContent, serial: number): Steps {
     if (this.#zone?.serial === serial) return;
     const content = {
       records: new Map(view.records),
