@@ -55,7 +55,7 @@ export function publishedExplanation(
         ...omitUndefined({ ttl: policy?.ttlSeconds ?? local.ttlSeconds }),
       };
     }),
-    conditions: [...new Set([...local.faults, ...gslbFaults.filter((fault) => isRejection(fault, host))])],
+    conditions: [...local.faults, ...otherRejections(local, gslbFaults)],
   });
 }
 
@@ -67,6 +67,8 @@ function problemOf({ host, health, answer, isEndpointOutdated }: LocalHost): str
 }
 
 /** A conflict over a host is a condition of the Gslb that lost it, not of its owner. */
-function isRejection({ type, hosts }: GslbFault, host: string): boolean {
-  return type === "Accepted" && hosts.includes(host);
+function otherRejections({ host, faults }: LocalHost, all: readonly GslbFault[]): readonly GslbFault[] {
+  return all
+    .filter((fault) => fault.type === "Accepted" && fault.hosts.includes(host) && !faults.includes(fault))
+    .map((fault) => ({ ...fault, message: `in Gslb ${fault.gslb}, ${fault.message}` }));
 }

@@ -27,7 +27,7 @@ for (const [reason, host] of [
     );
     const { warnings } = clusters.find(({ cluster }) => cluster === "eu")!.explanation!;
     assert.equal(
-      warnings.filter((text) => text.includes(`${reason}:`)).length,
+      warnings.filter((text) => text.includes(`${reason}: in Gslb demo/`)).length,
       reason === "HostConflict" ? 1 : 0,
     );
   });
