@@ -14,7 +14,7 @@ const failover: Strategy = { type: "failover", primaryGeoTag: "eu" };
 function planned(tags: readonly string[], strategy: Strategy, { held = false } = {}): GslbPlan {
   const targets = new Map(tags.map((tag) => [tag, { A: [tag], AAAA: [] }]));
   const host = { host: "a.z", held, decision: { targets, reasons: [] } } as unknown as HostPlan;
-  return { hosts: [host], policy: { policy: { strategy } } } as unknown as GslbPlan;
+  return { hosts: [host], status: {}, policy: { policy: { strategy } } } as unknown as GslbPlan;
 }
 
 const cases: readonly (readonly [
@@ -123,5 +123,15 @@ test("a drained primary that still supplies IPv4 is serving for A only, and caus
   assert.deepEqual(
     own.map(({ state }) => state),
     ["serving", "drained"],
+  );
+});
+
+test("a plan needs a write if its servers or any other part of its status differ", () => {
+  const withStatus = (host: string, geoTag: string) =>
+    ({ ...planned(["eu"], failover), status: { servers: [{ host }], geoTag } }) as unknown as GslbPlan;
+  const plans = [withStatus("a.z", "eu"), withStatus("b.z", "eu"), withStatus("a.z", "us")];
+  assert.deepEqual(
+    plans.map((after) => planChanges(withStatus("a.z", "eu"), after).needsWrite),
+    [false, true, true],
   );
 });
