@@ -3,7 +3,8 @@ import type { Runtime } from "@meridian/runtime";
 import { GslbAdmission } from "../budget/gslb-admission.ts";
 import { embeddedIngress } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { GslbController, type GslbControllerOptions } from "../reconcile/gslb-controller.ts";
+import type { GslbControllerOptions } from "../reconcile/gslb-controller-options.ts";
+import { GslbController } from "../reconcile/gslb-controller.ts";
 import { SnapshotBuilder, type SnapshotSources } from "../reconcile/snapshot-builder.ts";
 
 export const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => object;
