@@ -316,3 +316,13 @@ test("a probe that many hosts share gives one event per Gslb, and a limited numb
     [...Array(19), 481],
   );
 });
+
+test("checks continue after a listener throws", async () => {
+  const { checks, ingress, set, advance, changes } = await setUp();
+  checks.once("change", () => assert.fail("a faulty listener"));
+  set("a/app");
+  await advance(20_000);
+  ingress.respond = () => ["HTTP/1.1 503 Service Unavailable\r\n\r\n"];
+  await advance(20_000);
+  assert.deepEqual(changes, ["a/app", "a/app"]);
+});

@@ -58,6 +58,7 @@ const loggedChangesMax = 20;
 /** Runs the active checks that the Gslbs' plans ask for, and holds their verdicts. Reading a verdict never blocks. */
 export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   readonly #log: Logger;
+  readonly #tasks: TaskScope;
   readonly #allowed: AllowedNetworks;
   readonly #allowedOptions: readonly RestrictedOption[];
   readonly #prober: Prober;
@@ -73,6 +74,7 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
   ) {
     super();
     this.#log = runtime.log;
+    this.#tasks = tasks;
     this.#allowed = new AllowedNetworks(config?.networks ?? []);
     this.#allowedOptions = config?.allowed ?? [];
     this.#keyField = keyField;
@@ -163,11 +165,14 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     running.progress = afterProbe(running.progress, result, running.settings);
     const { verdict } = running.progress;
     if (verdict === before) return;
-    if (this.#changes.length === 0) queueMicrotask(() => this.#report(this.#changes.splice(0)));
     this.#changes.push({ check, result, from: before.state, to: verdict.state });
+    if (this.#changes.length === 1) this.#tasks.start("report health checks", () => this.#reportChanges());
   }
 
-  #report(changes: readonly VerdictChange[]): void {
+  async #reportChanges(): Promise<void> {
+    // Wait until all checks that share the probe have its result.
+    await Promise.resolve();
+    const changes = this.#changes.splice(0);
     const failed = changes.filter(({ to }) => to === "failing");
     const recovered = changes.filter(({ from, to }) => from === "failing" && to !== "failing");
     for (const group of [failed, recovered])
