@@ -78,7 +78,7 @@ export class ObserverLink {
     if (this.#probes === undefined) return;
     if (this.#distrustUntilMs !== undefined) {
       if (this.#succeededAtMs >= this.#distrustUntilMs) this.#distrustUntilMs = undefined;
-      yield* this.#probes.forgetNewFailures(this.observed ?? []);
+      yield* this.#probes.forgetNewFailuresInSteps(this.observed ?? []);
     } else if (!(yield* areSameLists(verdicts, this.observed))) this.observed = verdicts;
     yield* this.#probes.setInSteps(candidates);
   }

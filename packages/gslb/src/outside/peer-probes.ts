@@ -60,7 +60,7 @@ export class PeerProbes {
   }
 
   /** Restarts the probes of the addresses that have begun to fail since these verdicts. */
-  *forgetNewFailures(published: readonly ObservedAddress[]): Steps {
+  *forgetNewFailuresInSteps(published: readonly ObservedAddress[]): Steps {
     const failingIn = (verdicts: readonly ObservedAddress[]): ReadonlySet<string> =>
       new Set(
         verdicts.flatMap(({ host, address, state }) => (state === "failing" ? `${host} ${address}` : [])),

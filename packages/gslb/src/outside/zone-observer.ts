@@ -44,6 +44,8 @@ export class ZoneObserver {
   readonly #logged = new Map<string, string | undefined>();
   #report: ObserverReport;
   #table = new ObservationTable();
+  /** The hosts for which `#table` was compared with the previous one. */
+  #comparedHosts: ReadonlySet<string> = new Set();
   #tableBuild: Steps | undefined;
   /** What `#report` and `#table` were built from. */
   #reportInputs: readonly unknown[] = [];
@@ -131,10 +133,13 @@ export class ZoneObserver {
       const table = yield* ObservationTable.build(reports);
       const changed: string[] = [];
       for (const { host } of candidates) {
-        if (this.#table.fingerprint(host) !== table.fingerprint(host)) changed.push(host);
+        // A new candidate may have been planned with any earlier table.
+        const isNew = !this.#comparedHosts.has(host);
+        if (isNew || this.#table.fingerprint(host) !== table.fingerprint(host)) changed.push(host);
         yield;
       }
       this.#table = table;
+      this.#comparedHosts = new Set(candidates.map(({ host }) => host));
       for (const host of changed) this.#options.onChange(host);
     } finally {
       this.#tableBuild = undefined;

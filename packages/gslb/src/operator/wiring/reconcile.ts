@@ -154,7 +154,8 @@ function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void 
     if (hosts.length > 0 && seen.has(hosts)) return;
     seen.add(hosts);
     gslbs.slices.replace(`${key} checks`, inputs.checks.setInSteps(key, hosts));
-    // The prefix gives it its own queue. Peers must learn of a withdrawal without waiting for the namespace's other plans.
+    // Jobs are queued by the text before the slash. With the prefix, peers learn of a withdrawal without waiting for
+    // the namespace's other plans.
     gslbs.slices.replace(`outside checks of ${key}`, inputs.outside.setInSteps(key, hosts));
   });
   inputs.geo.on("change", () =>

@@ -29,8 +29,8 @@ export class RelayedZone {
   }
 
   /**
-   * Gives the zone the serial, and the content that the view has at the first step. Only changed names are rebuilt, which also
-   * yields the IXFR. Updates must not overlap.
+   * Copies the view in the first step, and updates the zone to that content and `serial`. Only changed names are rebuilt, so
+   * the zone can serve the change as an IXFR. Updates must not overlap.
    */
   *updateInSteps(view: ViewContent, serial: number): Steps {
     if (this.#zone?.serial === serial) return;
