@@ -2,6 +2,7 @@ import type { Endpoint, Runtime, TcpConnection, TlsClientOptions } from "@meridi
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
 import type { RequestSigner, CheckedReply } from "./request-signer.ts";
+import { onAbort } from "./shared-abort.ts";
 import { endpointKey, echoesQuestion } from "./udp-exchanges.ts";
 
 /**
@@ -213,13 +214,12 @@ export class StreamExchanges implements AsyncDisposable {
     return new Promise((resolve) => {
       const settle = (result: Result | undefined): void => {
         cancel();
-        signal?.removeEventListener("abort", onAbort);
+        stopListening?.();
         resolve(result);
       };
-      const onAbort = (): void => settle(undefined);
       const remainingMs = Math.max(0, deadline - this.#runtime.clock.monotonicMs());
       const cancel = this.#runtime.clock.after(remainingMs, () => settle(undefined));
-      signal?.addEventListener("abort", onAbort, { once: true });
+      const stopListening = signal && onAbort(signal, () => settle(undefined));
       start(settle);
     });
   }
