@@ -20,6 +20,8 @@ interface GraceEvents {
   record: [key: string];
   /** A grace period has begun, changed or ended. */
   change: [key: string];
+  /** The result of `servedHostCount` has changed. */
+  hostCount: [key: string];
 }
 
 /** The Gslbs in effect, plus the deleted ones that are in their grace period. Handlers see only the existing ones. */
@@ -79,7 +81,16 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
   /** Keeps a deleted Gslb's status, for which the API server has no place. */
   setStatus(key: string, status: GslbStatus): void {
     const deleted = this.#deleted.get(key);
-    if (deleted?.gslb !== undefined) deleted.gslb = { ...deleted.gslb, status };
+    if (deleted?.gslb === undefined) return;
+    const before = this.servedHostCount(key);
+    deleted.gslb = { ...deleted.gslb, status };
+    if (this.servedHostCount(key) !== before) this.emit("hostCount", key);
+  }
+
+  /** How many hosts a deleted Gslb still serves. `undefined` outside its grace period. */
+  servedHostCount(key: string): number | undefined {
+    const gslb = this.#deleted.get(key)?.gslb;
+    return gslb && (gslb.status?.servers?.length ?? 0);
   }
 
   /** Ends the grace period of a deleted Gslb, and forgets its record. */

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dnsEndpointType, gslbType, type DnsEndpoint, type Gslb } from "@meridian/gslb";
-import { endpointSliceType, eventType, findCondition, ingressType, namespaceType } from "@meridian/kube";
+import {
+  configMapType,
+  endpointSliceType,
+  eventType,
+  findCondition,
+  ingressType,
+  namespaceType,
+} from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
@@ -208,4 +215,38 @@ test("deleted Gslbs in their grace period count against the caches, and the larg
   assert.deepEqual([await keptGslbs(), answer("app")], [kept, served]);
   await flood("other", "ab");
   assert.deepEqual([await keptGslbs(), answer("app")], [["a", "app", "b"], served]);
+});
+
+test("deleted Gslbs that have lost their host to a successor do not pile up, and displace nothing", async () => {
+  const { client, settle, answer, createApp, flood, fleet, cachedIngresses } = await open({
+    MERIDIAN_DELETION_GRACE_SECONDS: "3600",
+  });
+  await flood("demo", "abcde");
+  const backend = { service: { name: "app", port: { number: 80 } } };
+  const spec = {
+    strategy: { type: "roundRobin" },
+    ingress: {
+      rules: [{ host: `reused.${zone}`, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
+    },
+  };
+  for (let round = 0; round < 12; round++) {
+    const metadata = { namespace: "demo", name: `g${round}` };
+    await settle(
+      client().create<Gslb>(gslbType, {
+        apiVersion: `${gslbType.group}/${gslbType.version}`,
+        kind: "Gslb",
+        metadata,
+        spec,
+      }),
+      2_000,
+    );
+    await settle(client().delete(gslbType, metadata), 2_000);
+  }
+  await settle(createApp("new"));
+  assert.deepEqual([answer("app"), answer("new")], [served, served]);
+  const { items } = await fleet.complete(client().list(configMapType, { namespace: "k8gb" }));
+  const grace = items.filter(({ metadata }) => metadata.name!.startsWith("meridian-grace-"));
+  const stored = new Set(JSON.stringify(grace).match(/\bg\d+\b/g));
+  assert.ok(stored.has("g11") && stored.size <= 6, [...stored].join());
+  assert.equal(cachedIngresses(), 7);
 });

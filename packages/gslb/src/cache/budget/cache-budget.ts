@@ -40,7 +40,8 @@ interface CacheBudgetEvents {
 interface DeletedGslbs {
   readonly records: ReadonlyMap<string, GraceRecord>;
   dropDeleted(key: string): void;
-  on(event: "change", listener: (key: string) => void): unknown;
+  servedHostCount(key: string): number | undefined;
+  on(event: "change" | "hostCount", listener: (key: string) => void): unknown;
 }
 
 /** What the budget knows about one informer's objects. */
@@ -146,7 +147,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   /** Counts the Gslbs that are kept after their deletion. One that does not fit loses its grace period. */
   countDeleted(gslbs: DeletedGslbs): void {
     const { clock, log } = this.#runtime;
-    const { exemptNamespace, limits } = this.#options;
+    const { exemptNamespace } = this.#options;
     const tracked = this.#track({
       type: gslbType,
       hasSynced: true,
@@ -164,13 +165,17 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       else if (record.namespace !== exemptNamespace)
         this.#admits(
           tracked,
-          deletedDemandOf(deletedGslb({ ...record, deletedAt: record.deletedAt }), limits.peerCount),
+          deletedDemandOf(
+            deletedGslb({ ...record, deletedAt: record.deletedAt }),
+            gslbs.servedHostCount(key) ?? record.hosts.length,
+          ),
         );
       // There is nothing to list again.
       tracked.isIncomplete = false;
     };
     // A period can start during a read, which must not evict objects.
-    gslbs.on("change", (key) => queueMicrotask(() => update(key)));
+    for (const event of ["change", "hostCount"] as const)
+      gslbs.on(event, (key) => queueMicrotask(() => update(key)));
   }
 
   #track(informer: Tracked["informer"]): Tracked {

@@ -41,14 +41,27 @@ export function cacheDemandOf(
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
 }
 
-/** Estimates the memory of a deleted Gslb in its grace period. */
-export function deletedDemandOf(gslb: Gslb, peerCount: number): CacheDemand {
-  const demand = cacheDemandOf(gslb, Buffer.from(JSON.stringify(gslb)), { kind: "Gslb", peerCount });
+/**
+ * Estimates the memory of a deleted Gslb in its grace period.
+ *
+ * @param servedHosts how many of its hosts it still serves. The record budget counts only those.
+ */
+export function deletedDemandOf(gslb: Gslb, servedHosts: number): CacheDemand {
+  const demand = cacheDemandOf(gslb, Buffer.from(JSON.stringify(gslb)), { kind: "Gslb", peerCount: 0 });
   const { served, bytes } = demand;
+  // It counts as the newest object, so that it never displaces one that exists.
+  if (served === undefined || servedHosts === 0)
+    return {
+      ...demand,
+      served: undefined,
+      usedAs: "",
+      since: Number.MAX_SAFE_INTEGER,
+      bytes: bytes + idleGslbBytes,
+    };
   // A terminating or omitted Gslb still has a demand of its own, and its hosts must not count twice.
   return {
     ...demand,
-    served: served && { ...served, heldBytes: 0, creditBytes: Math.min(served.creditBytes, bytes) },
+    served: { ...served, heldBytes: 0, creditBytes: Math.min(creditBytes(servedHosts), bytes) },
   };
 }
 
@@ -83,7 +96,11 @@ function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
-    creditBytes: 16_000 + 2_000 * (servers.length + services.size),
+    creditBytes: creditBytes(servers.length + services.size),
     heldBytes: servedBytes(gslb, peerCount),
   };
+}
+
+function creditBytes(hostsAndServices: number): number {
+  return 16_000 + 2_000 * hostsAndServices;
 }
