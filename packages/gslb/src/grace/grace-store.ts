@@ -13,6 +13,7 @@ import {
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { Leadership } from "../replicas/leadership.ts";
+import { fitEntries } from "../resources/fit-entries.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 
 export interface GraceStoreOptions {
@@ -124,26 +125,18 @@ export class GraceStore {
     await this.#runtime.clock.sleep(pauseMs, signal);
   }
 
-  /** The smallest records go first, so that a large Gslb cannot displace others. */
   #fitting(name: string): readonly GraceRecord[] {
     const { gslbs, events } = this.#options;
-    const sized = [...(this.#keys.get(name) ?? [])].sort().map((key) => {
-      const record = gslbs.records.get(key)!;
-      return {
-        record,
-        bytes: getOrInsert(this.#sizes, record, () => utf8Length(JSON.stringify(record)) + 1),
-      };
-    });
-    let total = 0;
-    return sized
-      .sort((a, b) => a.bytes - b.bytes)
-      .flatMap(({ record, bytes }) => {
-        if ((total += bytes) <= graceShardBytesMax) return record;
-        const gslb = this.#refused.has(record) ? undefined : gslbs.lister.get(objectKey(record));
-        const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs`;
-        if (gslb !== undefined) events.record(gslb, { type: "Warning", reason: "GraceNotStored", message });
-        this.#refused.add(record);
-        return [];
-      });
+    const records = [...(this.#keys.get(name) ?? [])].sort().map((key) => gslbs.records.get(key)!);
+    const bytesOf = (record: GraceRecord): number =>
+      getOrInsert(this.#sizes, record, () => utf8Length(JSON.stringify(record)) + 1);
+    const { kept, omitted } = fitEntries(records, bytesOf, graceShardBytesMax);
+    for (const record of omitted) {
+      const gslb = this.#refused.has(record) ? undefined : gslbs.lister.get(objectKey(record));
+      const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs`;
+      if (gslb !== undefined) events.record(gslb, { type: "Warning", reason: "GraceNotStored", message });
+      this.#refused.add(record);
+    }
+    return kept;
   }
 }

@@ -135,3 +135,20 @@ test("without permission to delete ConfigMaps, withdrawn targets still do not su
   assert.deepEqual([server.objects.size, restarted.memory.get(key("a.x"))], [1, undefined]);
   restarted.stop();
 });
+
+test("hosts that overflow a ConfigMap do not keep a small host from being stored", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const server = new FakeObjects();
+  const { memory, stop } = open(simulation, server);
+  const large = { targets: [], reportText: "x".repeat(60_000) };
+  for (let index = 0; index < 400; index++) memory.set(key(`h${index}.x`), large);
+  memory.set(key("small.x"), { targets: ["192.0.2.1"] });
+  await simulation.run({ untilMs: 100 });
+  stop();
+  const sizes = [...server.objects.values()].map((object) => JSON.stringify(object).length);
+  assert.ok(Math.max(...sizes) > 1e6 && Math.max(...sizes) <= 2 ** 20);
+  const second = open(simulation, server);
+  await second.memory.load(new AbortController().signal);
+  assert.deepEqual(second.memory.get(key("small.x")), { targets: ["192.0.2.1"] });
+  second.stop();
+});

@@ -1,11 +1,12 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
-import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
+import { configMapType, isForbidden, isNotFound, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
 import type { PersistedPeerView } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { zoneObjectName } from "../names/zone-names.ts";
+import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
 import { objectOf, parseJson, recordOf, unchecked } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
@@ -35,6 +36,8 @@ interface Shard {
   readonly zone: string;
   readonly geoTag: string;
   readonly hosts: Map<string, Map<AddressFamily, PersistedPeerView>>;
+  /** Whether the last write omitted hosts. */
+  isFull?: boolean;
 }
 
 /**
@@ -137,13 +140,36 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
       apiVersion: "v1",
       kind: "ConfigMap",
       metadata: { namespace: this.#namespace, name, labels },
-      data: { [contentKey]: encodeShard(shard) },
+      data: { [contentKey]: this.#encode(name, shard) },
     };
     await createOrUpdate(this.#client, configMapType, {
       desired,
       mutate: (current) => ({ ...current, data: { ...current.data, ...desired.data } }),
       signal,
     });
+  }
+
+  #encode(name: string, shard: Shard): string {
+    const hosts = [...shard.hosts.keys()]
+      .sort()
+      .map((host) => [host, Object.fromEntries(shard.hosts.get(host)!)] as const);
+    const { kept, omitted } = fitEntries(
+      hosts,
+      (entry) => utf8Length(JSON.stringify(entry)),
+      entriesBytesMax,
+    );
+    if (omitted.length > 0 && shard.isFull !== true)
+      this.#runtime.log.warn(
+        "a ConfigMap has reached 1 MiB, so a restart would lose a peer's targets for the largest hosts; give those hosts fewer addresses at the peer",
+        { configMap: name, hosts: omitted.length, largest: omitted.at(-1)![0] },
+      );
+    shard.isFull = omitted.length > 0;
+    const encoded: v.InferInput<typeof shardSchema> = {
+      zone: shard.zone,
+      geoTag: shard.geoTag,
+      hosts: Object.fromEntries(shard.isFull ? kept : hosts),
+    };
+    return JSON.stringify(encoded);
   }
 
   /** @returns false if RBAC forbids it; the shard must then be written empty, or its targets would return after a restart */
@@ -182,16 +208,6 @@ const shardSchema = v.object({
   /** By host and address family. */
   hosts: recordOf(recordOf(entrySchema)),
 });
-
-function encodeShard(shard: Shard): string {
-  const hosts = [...shard.hosts].sort(([a], [b]) => (a < b ? -1 : 1));
-  const encoded: v.InferInput<typeof shardSchema> = {
-    zone: shard.zone,
-    geoTag: shard.geoTag,
-    hosts: Object.fromEntries(hosts.map(([host, families]) => [host, Object.fromEntries(families)])),
-  };
-  return JSON.stringify(encoded);
-}
 
 function decodeShard(text: string): Shard | undefined {
   const shard = parseJson(text, shardSchema);

@@ -1,11 +1,12 @@
 import { EventEmitter } from "node:events";
 import { Controller, createOrUpdate, type CollectionClient, type KubeClient } from "@meridian/controller";
-import { configMapType, type ConfigMap } from "@meridian/kube";
+import { configMapType, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { textHash } from "../decide/text-hash.ts";
 import type { Leadership } from "../replicas/leadership.ts";
+import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
 import { parseDocument, parseJson, recordOf } from "../resources/stored-json.ts";
 import { storedSchemas, type StoredKinds } from "./stored-standing.ts";
 
@@ -27,6 +28,8 @@ interface Shard {
   resourceVersion?: string | undefined;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
+  /** Whether the last write omitted hosts. */
+  isFull?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
   /** The keys for which `isOverruled` holds. */
@@ -60,6 +63,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   readonly #watcher: ConfigMapWatcher;
   readonly #writer: Controller;
   readonly #shards = new Map<string, Shard>();
+  /** The hosts of a Gslb are planned in a row and mostly have equal entries, which can then share their memory. */
+  #lastSet: string | undefined;
+  #lastParsed: { readonly kind: Kind; readonly text: string; readonly value: unknown } | undefined;
   #isLoaded = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: StandingStoreOptions) {
@@ -98,7 +104,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const shard = this.#shards.get(shardName(key));
     const text = shard?.entries.get(key);
     if (shard === undefined || text === undefined) return undefined;
-    if (!shard.parsed.has(key)) shard.parsed.set(key, parseJson(text, storedSchemas[kind]));
+    if (!shard.parsed.has(key)) shard.parsed.set(key, this.#parse(kind, text));
     return shard.parsed.get(key) as StoredKinds[K] | undefined;
   }
 
@@ -120,7 +126,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     if (text === this.#shards.get(shardName(key))?.entries.get(key)) return;
     const shard = this.#shard(shardName(key));
     const { unsavedSinceMs } = shard;
-    setEntry(shard, key, text);
+    if (text !== this.#lastSet) this.#lastSet = text;
+    setEntry(shard, key, this.#lastSet);
     if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
     this.#writer.enqueue(shardName(key));
   }
@@ -138,8 +145,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const seenAtMs = this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity;
     const isLeaderLost = seenAtMs < this.#runtime.clock.monotonicMs() - leaderLostMs;
     for (const shard of this.#shards.values()) {
-      for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
-        if (sinceMs >= seenAtMs - leaderLagMs) continue;
+      const overdue = [...shard.unsavedSinceMs].flatMap(([key, sinceMs]) =>
+        sinceMs < seenAtMs - leaderLagMs ? key : [],
+      );
+      for (const key of adoptableKeys(shard, overdue)) {
         // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
         if (shard.stored.has(key)) shard.overruled.add(key);
         this.#adopt(shard, key);
@@ -152,38 +161,46 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     }
   }
 
+  #parse<K extends Kind>(kind: K, text: string): unknown {
+    if (this.#lastParsed?.kind !== kind || this.#lastParsed.text !== text)
+      this.#lastParsed = { kind, text, value: parseJson(text, storedSchemas[kind]) };
+    return this.#lastParsed.value;
+  }
+
   #read(): void {
-    const objects = new Map(this.#watcher.objects.map((object) => [object.metadata.name ?? "", object]));
+    const versions = new Map(
+      [...this.#watcher.metadata].map(({ name = "", resourceVersion }) => [name, resourceVersion]),
+    );
     for (const [name, shard] of this.#shards) {
-      if (objects.has(name) || shard.resourceVersion === undefined) continue;
+      if (versions.has(name) || shard.resourceVersion === undefined) continue;
       // The ConfigMap was deleted, so the leader restores it.
       shard.resourceVersion = undefined;
       this.#writer.enqueue(name);
     }
-    for (const [name, object] of objects) this.#readShard(this.#shard(name), object);
+    for (const [name, resourceVersion] of versions) this.#readShard(name, resourceVersion);
     this.#isLoaded = true;
   }
 
-  #readShard(shard: Shard, { metadata, data }: ConfigMap): void {
-    if (shard.resourceVersion === metadata.resourceVersion) return;
-    shard.resourceVersion = metadata.resourceVersion;
+  #readShard(name: string, resourceVersion: string | undefined): void {
+    const shard = this.#shard(name);
+    if (shard.resourceVersion === resourceVersion) return;
+    shard.resourceVersion = resourceVersion;
     // The leader's memory is newer than the events of its own writes.
     if (this.#isLoaded && this.#options.leadership.isLeading) return;
-    const content = parseDocument(data?.[contentKey], document);
+    const content = parseDocument(this.#watcher.get(name)?.data?.[contentKey], document);
     if (typeof content === "string")
       return this.#runtime.log.warn("ignoring the stored standing", {
-        configMap: metadata.name,
+        configMap: name,
         problem: content,
       });
     const before = shard.stored;
     shard.stored = new Map(
       Object.entries(content.entries).map(([key, value]) => [key, JSON.stringify(value)]),
     );
-    for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
-      if (before.get(key) === shard.stored.get(key)) continue;
-      shard.overruled.delete(key);
-      this.#adopt(shard, key);
-    }
+    const keys = new Set([...before.keys(), ...shard.stored.keys()]);
+    const changed = [...keys].filter((key) => before.get(key) !== shard.stored.get(key));
+    for (const key of changed) shard.overruled.delete(key);
+    for (const key of adoptableKeys(shard, changed)) this.#adopt(shard, key);
   }
 
   #adopt(shard: Shard, key: string): void {
@@ -205,6 +222,14 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     if (!leadership.isLeading && shard.isForced !== true) return;
     shard.isForced = false;
     const written = new Map(shard.entries);
+    const omitted = omittedKeys(shard);
+    for (const key of omitted) written.delete(key);
+    if (omitted.length > 0 && shard.isFull !== true)
+      this.#runtime.log.warn(
+        "a ConfigMap has reached 1 MiB, so a restart would lose the standing of the largest hosts; give those hosts fewer addresses at the peers",
+        { configMap: name, hosts: omitted.length, largest: omitted.at(-1) },
+      );
+    shard.isFull = omitted.length > 0;
     const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
     const desired: ConfigMap = {
       apiVersion: "v1",
@@ -239,4 +264,23 @@ function setEntry({ entries, parsed }: Shard, key: string, text: string | undefi
   parsed.delete(key);
   if (text === undefined) entries.delete(key);
   else entries.set(key, text);
+}
+
+/** The hosts that do not fit in the ConfigMap, smallest first. The entries of zones are always stored. */
+function omittedKeys({ entries }: Shard): readonly string[] {
+  const bytesOf = (key: string): number =>
+    utf8Length(`${JSON.stringify(key)}:,`) + utf8Length(entries.get(key)!);
+  const hosts: string[] = [];
+  let freeBytes = entriesBytesMax;
+  for (const key of entries.keys())
+    if (key.startsWith("host/")) hosts.push(key);
+    else freeBytes -= bytesOf(key);
+  return fitEntries(hosts.sort(), bytesOf, freeBytes).omitted;
+}
+
+/** Leaves out the keys that are only missing from the ConfigMap because it is full. Each replica keeps its own entries for them. */
+function adoptableKeys(shard: Shard, keys: readonly string[]): readonly string[] {
+  if (keys.every((key) => shard.stored.has(key))) return keys;
+  const omitted = new Set(omittedKeys(shard));
+  return keys.filter((key) => shard.stored.has(key) || !omitted.has(key));
 }
