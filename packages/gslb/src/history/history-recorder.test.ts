@@ -49,3 +49,14 @@ test("each round keeps at most 5,000 hosts of superseded plans, and always the l
   await simulation.run({ untilMs: simulation.nowMs + 5_000 });
   assert.deepEqual([removed, unpackHosts(recorder.history.hosts)?.[0]], [[4_000], "d0.test"]);
 });
+
+test("the 100 latest removed hosts are reported", async () => {
+  const { simulation, gslbs, recorder } = await start();
+  for (const version of "abcd") {
+    const hosts = Array.from({ length: 60 }, (_, host) => ({ host: `${version}${host}.test` }));
+    gslbs.plans.set("demo/app", { plan: { hosts, records: [], policy: {} } });
+    gslbs.emit("records", "demo/app");
+    await simulation.run({ untilMs: simulation.nowMs + 120_000 });
+  }
+  assert.equal(recorder.removed.map(([host]) => host[0]).join(""), "c".repeat(60) + "b".repeat(40));
+});

@@ -12,9 +12,9 @@ import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
+  hostsOfMove,
   packHosts,
   removalAlertMs,
-  removalsSince,
   unpackHosts,
   type StoredHistory,
 } from "../state/stored-history.ts";
@@ -34,6 +34,9 @@ export interface HistoryRecorderOptions {
   readonly peers: Peers;
   readonly publisher: Pick<ZonePublisher, "zoneOf">;
 }
+
+/** Limits the metric's series, and the entries that each scrape decompresses. */
+const removedHostsMax = 100;
 
 /** A Gslb's plan at some time. Without one, the key is that of a deleted Gslb or of a peer-only DNSEndpoint. */
 interface Noted {
@@ -93,10 +96,18 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     this.started = new Promise((resolve) => (this.#setStarted = resolve));
   }
 
-  /** The hosts that were removed recently and have not returned, with the time in wall-clock milliseconds. */
+  /** The latest hosts that were removed and have not returned, newest first, with the time in wall-clock milliseconds. */
   get removed(): readonly (readonly [host: string, at: number])[] {
-    const removals = removalsSince(this.#log.entriesWith("HostRemoved"), this.#clock.now() - removalAlertMs);
-    return [...removals].filter(([host]) => !this.#hosts.has(host));
+    const since = this.#clock.now() - removalAlertMs;
+    const removed = new Map<string, number>();
+    for (const { at, moves } of this.#log.entriesWith("HostRemoved").toReversed()) {
+      if (at <= since) break;
+      for (const host of moves.flatMap(hostsOfMove).reverse()) {
+        if (!this.#hosts.has(host) && !removed.has(host)) removed.set(host, at);
+        if (removed.size === removedHostsMax) return [...removed];
+      }
+    }
+    return [...removed];
   }
 
   /** The record to store. */

@@ -102,8 +102,7 @@ export const fleetMetrics: ScrapedMetrics = {
   meridian_host_removed_timestamp_seconds: {
     help: "Unix time at which a host stopped being served. Present for an hour or until the host returns, for up to 100 hosts.",
     labelNames: ["host"],
-    collect: ({ removedHosts }, add) =>
-      removedHosts?.slice(-100).forEach(([host, at]) => add({ host }, at / 1000)),
+    collect: ({ removedHosts }, add) => removedHosts?.forEach(([host, at]) => add({ host }, at / 1000)),
   },
   meridian_answers_total: {
     help: "A and AAAA responses to clients, by the cluster that they lead to. The split is sampled, and a response with several clusters counts for one.",
