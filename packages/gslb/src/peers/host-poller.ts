@@ -1,17 +1,17 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { nameLengthMax } from "../names/dns-name.ts";
 import { hostReportLabel, reportedHost } from "../protocol/host-report.ts";
 import { localTargetsName } from "../protocol/local-targets-name.ts";
 import { liveName } from "../protocol/published-host.ts";
-import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
 import { pollOrder } from "./poll-order.ts";
+import { PollRound } from "./poll-round.ts";
 import { QueryBatches } from "./query-batches.ts";
 import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
@@ -21,15 +21,12 @@ const parallelHosts = 64;
 const parallelHostsInAll = 2 * parallelHosts;
 /** Limit on a round's hosts with queries in flight: enough for 10,000 hosts in 30 s at a round-trip time of 500 ms. */
 const maxInFlight = 256;
-/** Hosts that are due within this time of each other are queried together. */
-const tickMs = 20;
 
-/** One polling interval, in which every host is queried once. */
-interface Round {
-  readonly startMs: number;
-  readonly windowMs: number;
-  readonly key: TsigKey | undefined;
-  readonly abort: ChildAbort;
+interface CallOptions {
+  /** Called before each host. It is left out if this returns false. */
+  readonly take: (host: string) => boolean;
+  /** The queue in which a host waits for its turn. */
+  readonly queueOf: (host: string) => string;
 }
 
 interface HostQuery {
@@ -52,6 +49,8 @@ export interface HostPollerOptions extends PeerTimeouts {
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
   readonly namespaceOf: (host: string) => string;
+  /** A host can be removed while its query is queued. */
+  readonly isTracked: (host: string) => boolean;
   /** Queued queries are dropped when this returns false. */
   readonly isNeeded: () => boolean;
   readonly nextOrder: () => number;
@@ -83,29 +82,32 @@ export class HostPoller {
   /** Whether the newest completed A query was answered. Used only to pace queries. */
   #isResponsive = false;
   #lastSentAtMs = Number.NEGATIVE_INFINITY;
-  #round: Round | undefined;
+  #round: PollRound | undefined;
+  #roundKey: TsigKey | undefined;
   /** Hosts that are due in the current round and not yet queried, oldest first. */
   readonly #due = new Set<string>();
   /** Send times of the round's queries in flight, one per host, oldest first. */
   readonly #inFlightSinceMs: number[] = [];
-  /** The latest query per host by the running `queryNow` calls; empty while none runs. */
+  /** The sequence numbers of the running `queryNow` and `queryAll` calls, oldest first. */
+  readonly #runningCalls = new Set<number>();
+  /** The latest query per host by those calls, oldest first. */
   readonly #latest = new Map<string, HostQuery>();
-  #runningCalls = 0;
   /** The hosts that those calls are waiting for. */
   #awaitedHosts = 0;
-  /** The workers of those calls that `#mustWait` has stopped. */
-  readonly #blocked: (() => void)[] = [];
+  /** Queries that `#mustWait` delays. The queues take turns, so that one namespace's new hosts do not delay a peer's failover. */
+  readonly #waiting = new Map<string, (() => void)[]>();
   /** The hosts that the latest `queryAll` call has not reached yet. */
   #remaining = new Set<string>();
-  /** Rounds and `queryNow` calls have their own, so that neither can starve the other. */
+  /** Regular rounds and immediate queries are batched separately, so that neither can starve the other. */
   readonly #batches: Readonly<Record<"round" | "now", QueryBatches>>;
 
   constructor(options: HostPollerOptions) {
     this.#options = options;
     this.#batches = {
       round: new QueryBatches(options.clock, () => this.#queryDue()),
-      now: new QueryBatches(options.clock, () => this.#resumeWorkers()),
+      now: new QueryBatches(options.clock, () => this.#startWaiting()),
     };
+    options.tasks.signal.addEventListener("abort", () => this.stop());
   }
 
   /**
@@ -113,31 +115,30 @@ export class HostPoller {
    * frequent changes do not starve the last hosts.
    */
   queryAll(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
-    const remaining = (this.#remaining = new Set([...this.#remaining, ...hosts]));
-    return this.queryNow(
-      pollOrder([...remaining], this.#options.namespaceOf),
-      key,
-      (host) => this.#remaining === remaining && remaining.delete(host),
-    );
+    const { isTracked, namespaceOf } = this.#options;
+    const remaining = (this.#remaining = new Set([...this.#remaining, ...hosts].filter(isTracked)));
+    return this.#queryHosts(pollOrder([...remaining], namespaceOf), key, {
+      take: (host) => this.#remaining === remaining && remaining.delete(host),
+      queueOf: () => "all hosts",
+    });
   }
 
-  /**
-   * Queries the hosts in parallel.
-   *
-   * @param take called before each host. It is left out if this returns false.
-   * @returns whether every query was answered
-   */
-  async queryNow(
+  /** Queries the hosts in parallel. @returns whether every query was answered */
+  queryNow(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
+    return this.#queryHosts(hosts, key, { take: () => true, queueOf: this.#options.namespaceOf });
+  }
+
+  async #queryHosts(
     hosts: readonly string[],
     key: TsigKey | undefined,
-    take: (host: string) => boolean = () => true,
+    { take, queueOf }: CallOptions,
   ): Promise<boolean> {
     // Skipped hosts use this early sequence number, so that their failure cannot hide an answer to a concurrent call.
     const order = this.#options.nextOrder();
     let consecutiveFailures = 0;
     let isComplete = true;
     const queryHost = async (host: string, rest: Iterable<string>): Promise<void> => {
-      while (this.#mustWait) await new Promise<void>((resolve) => this.#blocked.push(resolve));
+      if (!this.#options.isTracked(host)) return;
       if (!take(host) || !this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
         isComplete = false;
@@ -147,8 +148,11 @@ export class HostPoller {
         const latest = this.#latest.get(host);
         const isFresh = latest !== undefined && latest.order > order && latest.key === key;
         const pending = isFresh ? latest : this.#query(host, key);
-        if (!isFresh) this.#batches.now.add();
-        this.#latest.set(host, pending);
+        if (!isFresh) {
+          this.#batches.now.add();
+          this.#latest.delete(host);
+          this.#latest.set(host, pending);
+        }
         const counted = pending.isResponsive.then(
           (isResponsive) => (consecutiveFailures = isResponsive ? 0 : consecutiveFailures + 1),
         );
@@ -159,14 +163,17 @@ export class HostPoller {
     // An unresponsive peer may be starting or overloaded, and all clusters query it at once. Probe with a few hosts
     // first.
     const probeCount = this.#isResponsive ? hosts.length : maxConsecutiveFailures;
-    this.#runningCalls++;
+    this.#runningCalls.add(order);
     try {
       for (const part of [hosts.slice(0, probeCount), hosts.slice(probeCount)]) {
         const rest = part.values();
-        await forEachParallel(rest, parallelHosts, (host) => queryHost(host, rest));
+        await forEachParallel(rest, parallelHosts, (host) =>
+          this.#runInTurn(queueOf(host), () => queryHost(host, rest)),
+        );
       }
     } finally {
-      if (--this.#runningCalls === 0) this.#latest.clear();
+      this.#runningCalls.delete(order);
+      this.#forgetOldQueries();
     }
     return isComplete;
   }
@@ -177,7 +184,7 @@ export class HostPoller {
       return await result;
     } finally {
       this.#awaitedHosts--;
-      this.#resumeWorkers();
+      this.#startWaiting();
     }
   }
 
@@ -186,23 +193,36 @@ export class HostPoller {
     return this.#awaitedHosts >= parallelHostsInAll || this.#batches.now.isPaused;
   }
 
-  #resumeWorkers(): void {
-    if (!this.#mustWait) for (const resume of this.#blocked.splice(0)) resume();
+  #runInTurn(queue: string, task: () => Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      getOrInsert(this.#waiting, queue, (): (() => void)[] => []).push(() => resolve(task()));
+      this.#startWaiting();
+    });
+  }
+
+  #startWaiting(): void {
+    for (const [name, queue] of this.#waiting) {
+      if (this.#mustWait) return;
+      const start = queue.shift()!;
+      // The queue moves to the back, where this loop visits it again.
+      this.#waiting.delete(name);
+      if (queue.length > 0) this.#waiting.set(name, queue);
+      start();
+    }
+  }
+
+  /** Drops the queries that are older than every running call. Calls can overlap for as long as hosts keep changing. */
+  #forgetOldQueries(): void {
+    const [oldestCall = Infinity] = this.#runningCalls;
+    for (const [host, { order }] of this.#latest) {
+      if (order > oldestCall) return;
+      this.#latest.delete(host);
+    }
   }
 
   /** Adds a new host to the current round, unless its slot has passed. */
   addToRound(host: string): void {
-    const { clock, tasks } = this.#options;
-    const round = this.#round;
-    const waitMs = round === undefined ? -1 : slotTimeMs(host, round) - clock.monotonicMs();
-    if (round === undefined || waitMs < 0) return;
-    tasks.start("peer queries", async () => {
-      const { signal } = round.abort;
-      await clock.sleep(waitMs, signal).catch(() => {});
-      if (signal.aborted) return;
-      this.#due.add(host);
-      this.#queryDue();
-    });
+    this.#round?.add(host);
   }
 
   /** Forgets earlier failures, so that no host of a peer that has returned is skipped. */
@@ -211,35 +231,27 @@ export class HostPoller {
   }
 
   stop(): void {
-    this.#round?.abort.end();
+    this.#round?.stop();
     this.#round = undefined;
     this.#due.clear();
   }
 
   /**
-   * Replaces the current round with one that spreads the hosts over most of the polling interval. Each host has the
-   * same slot in every round, so it is queried at least once per interval.
+   * Replaces the current round with one that spreads the hosts over most of the polling interval.
    *
    * @param startMs when the round was due, in monotonic milliseconds. Counting from a later start would let the next
    *   round cut off the last hosts.
    */
-  async runRound(hosts: readonly string[], startMs: number, key: TsigKey | undefined): Promise<void> {
+  startRound(hosts: readonly string[], startMs: number, key: TsigKey | undefined): void {
     const { clock, tasks, periodMs } = this.#options;
-    this.#round?.abort.end();
-    const abort = new ChildAbort(tasks.signal);
-    const { signal } = abort;
-    const round: Round = { startMs, windowMs: periodMs * spreadFraction, key, abort };
-    this.#round = round;
-    const slots = hosts.map((host) => ({ host, atMs: slotTimeMs(host, round) }));
-    slots.sort((a, b) => a.atMs - b.atMs);
-    for (let next = 0; next < slots.length;) {
-      const waitMs = slots[next]!.atMs - clock.monotonicMs();
-      if (waitMs > 0) await clock.sleep(waitMs, signal).catch(() => {});
-      if (signal.aborted) return;
-      const dueMs = clock.monotonicMs() + tickMs;
-      while (next < slots.length && slots[next]!.atMs <= dueMs) this.#due.add(slots[next++]!.host);
-      this.#queryDue();
-    }
+    if (tasks.signal.aborted) return;
+    this.#round?.stop();
+    this.#roundKey = key;
+    const onDue = (due: readonly string[]): void => {
+      for (const host of due) this.#due.add(host);
+      tasks.start("peer queries", async () => this.#queryDue());
+    };
+    this.#round = new PollRound(clock, { hosts, startMs, windowMs: periodMs * spreadFraction, onDue });
   }
 
   /**
@@ -259,10 +271,11 @@ export class HostPoller {
         return onSkipped(skipped, nextOrder());
       }
       this.#due.delete(host);
+      if (!this.#options.isTracked(host)) continue;
       this.#batches.round.add();
       this.#inFlightSinceMs.push(nowMs);
       tasks.start("peer queries", () =>
-        this.#queryScheduled(host, this.#round?.key).finally(() => {
+        this.#queryScheduled(host, this.#roundKey).finally(() => {
           this.#inFlightSinceMs.splice(this.#inFlightSinceMs.indexOf(nowMs), 1);
           this.#queryDue();
         }),
@@ -354,8 +367,4 @@ export class HostPoller {
 function reportIn(verdict: Verdict, host: string): string | null | undefined {
   if (verdict.state !== "answered") return null;
   return verdict.records.find(({ type, data }) => type === "TXT" && reportedHost(data) === host)?.data;
-}
-
-function slotTimeMs(host: string, { startMs, windowMs }: Round): number {
-  return startMs + (textHash(host) / 2 ** 32) * windowMs;
 }

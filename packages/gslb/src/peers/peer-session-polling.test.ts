@@ -357,6 +357,40 @@ test("a poll of all hosts is sent in batches, which are further apart during a g
     return hosts.filter((host) => harness.seen(host) === "fresh 192.0.2.1").length;
   };
   const first = await countAfter(25);
-  assert.ok(first > 0 && first <= 16, `${first} hosts`);
-  assert.deepEqual([await countAfter(50), await countAfter(1_000)], [first + 16, 200]);
+  assert.ok(first > 0 && first <= 12, `${first} hosts`);
+  assert.deepEqual([await countAfter(40), await countAfter(1_000)], [first + 12, 200]);
+});
+
+/** Adds 2,000 hosts in small parts, as the slices of a large Gslb do. Querying them takes over 3 s. */
+async function withNewHostsQueued() {
+  const harness = openPeerHarness([app], { periodMs: 1e6, link: { delayMs: { min: 100, max: 100 } } });
+  const peer = await startPeer(harness, {});
+  harness.session.setServers([peerServer]);
+  await harness.advance(10_000);
+  const hosts = hostNames(2_000);
+  for (const [index, host] of hosts.entries()) {
+    harness.views.add(host, { zone: zoneName, thresholdSeconds: 0 });
+    harness.session.fetchHost(host);
+    if (index % 50 === 49) await harness.advance(1);
+  }
+  return { harness, peer, hosts };
+}
+
+test("a change at a polled peer does not wait for the queries of new hosts", async () => {
+  const { harness, peer, hosts } = await withNewHostsQueued();
+  peer.publish(new Map([[app, ["192.0.2.1"]]]));
+  harness.session.handleNotify({ serial: peer.serial });
+  await harness.advance(700);
+  assert.deepEqual([app, hosts.at(-1)!].map(harness.seen), ["fresh 192.0.2.1", "unknown"]);
+  await harness.advance(10_000);
+  assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["empty"]));
+});
+
+test("hosts that are removed while their queries are queued are not queried", async () => {
+  const { harness, hosts } = await withNewHostsQueued();
+  for (const host of hosts) harness.views.remove(host);
+  await harness.advance(300);
+  harness.packets.length = 0;
+  await harness.advance(10_000);
+  assert.deepEqual(harness.packets, []);
 });

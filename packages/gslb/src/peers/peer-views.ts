@@ -138,6 +138,10 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return present?.zone !== of.zone || hasNewReport;
   }
 
+  has(host: string): boolean {
+    return this.#hosts.has(host);
+  }
+
   hasReport(host: string): boolean {
     return this.#hosts.get(host)?.hasReport === true;
   }

@@ -1,9 +1,12 @@
 import type { Clock } from "@meridian/runtime";
 
-/** A batch grows with the time that other work ran before it, so that a busy event loop cannot starve the queries. */
-const batchHosts = { min: 16, perMs: 2, max: 64 };
+/**
+ * A batch grows with the time since the previous one, so that a busy event loop cannot starve the queries. That time includes
+ * the previous batch's responses, so `perMs` must be well below the rate at which hosts are processed, or batches never shrink.
+ */
+const batchHosts = { min: 12, perMs: 0.5, max: 64 };
 /** Queries allocate memory, which prolongs a garbage collection's final pause. They cannot wait for it, as a failover may depend on them. */
-const pauseDuringCollectionMs = 50;
+const pauseDuringCollectionMs = 40;
 
 /** Splits the queries for many hosts into batches, and lets other work run between them. */
 export class QueryBatches {

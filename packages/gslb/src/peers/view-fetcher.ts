@@ -67,6 +67,7 @@ export class ViewFetcher {
       nextOrder: () => recorder.nextOrder(),
       hasReport: (host) => options.views.hasReport(host),
       namespaceOf: (host) => options.views.namespaceOf(host),
+      isTracked: (host) => options.views.has(host),
       isNeeded: () => state().fetch.mode !== "transfer",
       onServer: (server) => dispatch({ seen: "server responded", server }),
       onAnswer: (result) => {
@@ -194,10 +195,8 @@ export class ViewFetcher {
     if (!isReconfigured && !checker.canTransfer && hosts.length === 0) checker.checkInBackground();
     if (checker.isAwaitingAuthentication) return;
     options.onEvent?.("hostPoll");
-    await Promise.all([
-      isReconfigured || !wasPolling ? this.#queryAllHosts() : undefined,
-      this.#poller.runRound(hosts, startMs, transfer.sharedKey),
-    ]);
+    this.#poller.startRound(hosts, startMs, transfer.sharedKey);
+    if (isReconfigured || !wasPolling) await this.#queryAllHosts();
   }
 
   /** Checks the serial. If the view cannot be transferred and the serial is new, queries all hosts. */
