@@ -49,11 +49,14 @@ export function annotatedGslb(hosts: number): TenantLoad {
     step("fails", "192.0.2.15", (client) => setReady(client, sharedPlace, false)),
     step("recovers", "192.0.2.14", (client) => setReady(client, sharedPlace, true)),
     large.steps.find(({ isAtPeer }) => isAtPeer)!,
-    step("gets a split-brain threshold", "192.0.2.14", (client) => {
-      const body = { spec: { strategy: { splitBrainThresholdSeconds: 2 } } };
+    step("gets a split-brain threshold", "192.0.2.16", (client) => {
+      // The new address shows when the edit is served.
+      const metadata = { annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.16" } };
+      const body = { metadata, spec: { strategy: { splitBrainThresholdSeconds: 2 } } };
       return client.patch(types.gslb, sharedPlace, { type: "merge", body });
     }),
-    step("deleted with a grace period", "192.0.2.14", (client) => client.delete(types.gslb, sharedPlace)),
+    // No answer changes, so this step lasts only for `afterMs`.
+    step("deleted with a grace period", "192.0.2.16", (client) => client.delete(types.gslb, sharedPlace)),
   ];
   return { name: `${large.name} and annotations`, steps, followsPeers: true };
 }

@@ -61,7 +61,7 @@ const results: SingleSection = {
   frame: {
     title: "Fairness benchmark",
     reading: [
-      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
+      "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), health checks enabled, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
       "- A failover is timed from the API server's response until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",

@@ -14,6 +14,8 @@ export interface TenantStep {
   readonly answer: { readonly name: string; readonly target: string | undefined };
   /** Whether `apply` changes the peer cluster instead of the measured one. */
   readonly isAtPeer?: boolean;
+  /** Whether the change is only seen in a zone transfer. */
+  readonly needsKey?: boolean;
 }
 
 export interface TenantLoad {
@@ -64,6 +66,7 @@ export function largeGslb(hosts: number): TenantLoad {
       apply: (client) => setReady(client, sharedPlace, false),
       answer: { name, target: undefined },
       isAtPeer: true,
+      needsKey: true,
     },
     {
       name: "created again",
@@ -94,12 +97,11 @@ export function largeGslb(hosts: number): TenantLoad {
   return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
 }
 
-/** Leaves out the changes of ownership, because they concern the hosts that a peer declares in a zone transfer. */
 export function polledGslb(hosts: number): TenantLoad {
   const { name, steps } = largeGslb(hosts);
   return {
     name: `${name}, without the peer key`,
-    steps: steps.slice(0, steps.findIndex((step) => step.name === "recovers") + 1),
+    steps: steps.filter(({ needsKey = false }) => !needsKey),
     followsPeers: true,
     isPolled: true,
   };
