@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { EventEmitter } from "node:events";
 import type { ConfigMap } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
+import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { StandingStore, type StandingStoreOptions } from "./standing-store.ts";
@@ -41,7 +42,7 @@ function overfilled(isLeading: boolean) {
   return { simulation, server, store, small, large };
 }
 
-test("a full ConfigMap omits its largest hosts, and a follower keeps its own entries for those", async () => {
+test("a full ConfigMap omits its largest hosts, and a follower keeps its own entries for those", async (t) => {
   const { simulation, server, store, small, large } = overfilled(true);
   void store.run(new AbortController().signal);
   await simulation.run({ untilMs: 100 });
@@ -52,13 +53,25 @@ test("a full ConfigMap omits its largest hosts, and a follower keeps its own ent
   assert.ok(text.length > 1e6 && text.length <= 2 ** 20);
   assert.equal(entries[`host/${small}`].own.phase, "steady");
 
-  // This follower has seen no write, so it undoes every entry that the leader could have stored.
   const follower = overfilled(false).store;
-  follower.followLeader();
-  assert.deepEqual(
-    follower.names("host"),
-    large.filter((host) => entries[`host/${host}`] === undefined),
-  );
+  const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
+  void follower.run(new AbortController().signal);
+  const deliver = (content: string, resourceVersion: string) => {
+    const watcher = run.mock.calls[0]!.this as ConfigMapWatcher;
+    Object.defineProperty(watcher, "metadata", {
+      value: [{ name: "meridian-standing-0", resourceVersion }],
+      configurable: true,
+    });
+    watcher.get = () => ({ data: { "standing.json": content } }) as unknown as ConfigMap;
+    watcher.emit("change");
+    follower.followLeader();
+    return follower.names("host").length;
+  };
+  // The follower has not seen the loss of the peers yet, so its own entries would all fit.
+  for (const host of large) follower.set("host", host, { own: {}, event: 0 });
+  assert.equal(deliver(text, "1"), 201);
+  assert.equal(deliver('{"format":1,"entries":{},"isFull":true}', "2"), 201);
+  assert.equal(deliver('{"format":1,"entries":{}}', "3"), 0);
 });
 
 test("hosts with equal entries share one parsed value", () => {

@@ -28,8 +28,10 @@ interface Shard {
   resourceVersion?: string | undefined;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
-  /** Whether the last write omitted hosts. */
+  /** Whether `stored` omits hosts that do not fit. */
   isFull?: boolean;
+  /** Whether this replica has logged that. */
+  hasWarned?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
   /** The keys for which `isOverruled` holds. */
@@ -48,7 +50,7 @@ const leaderLostMs = 10_000;
 const document = {
   format: 1,
   bytesMax: 2 ** 20,
-  schema: v.object({ entries: recordOf(v.unknown()) }),
+  schema: v.object({ entries: recordOf(v.unknown()), isFull: v.optional(v.boolean()) }),
 };
 
 /**
@@ -126,6 +128,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     if (text === this.#shards.get(shardName(key))?.entries.get(key)) return;
     const shard = this.#shard(shardName(key));
     const { unsavedSinceMs } = shard;
+    // Reuse the previous string if it is equal.
     if (text !== this.#lastSet) this.#lastSet = text;
     setEntry(shard, key, this.#lastSet);
     if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
@@ -145,10 +148,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const seenAtMs = this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity;
     const isLeaderLost = seenAtMs < this.#runtime.clock.monotonicMs() - leaderLostMs;
     for (const shard of this.#shards.values()) {
-      const overdue = [...shard.unsavedSinceMs].flatMap(([key, sinceMs]) =>
-        sinceMs < seenAtMs - leaderLagMs ? key : [],
-      );
-      for (const key of adoptableKeys(shard, overdue)) {
+      for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
+        if (sinceMs >= seenAtMs - leaderLagMs || mayBeOmitted(shard, key)) continue;
         // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
         if (shard.stored.has(key)) shard.overruled.add(key);
         this.#adopt(shard, key);
@@ -197,10 +198,13 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     shard.stored = new Map(
       Object.entries(content.entries).map(([key, value]) => [key, JSON.stringify(value)]),
     );
-    const keys = new Set([...before.keys(), ...shard.stored.keys()]);
-    const changed = [...keys].filter((key) => before.get(key) !== shard.stored.get(key));
-    for (const key of changed) shard.overruled.delete(key);
-    for (const key of adoptableKeys(shard, changed)) this.#adopt(shard, key);
+    shard.isFull = content.isFull === true;
+    for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
+      if (before.get(key) === shard.stored.get(key)) continue;
+      shard.overruled.delete(key);
+      if (mayBeOmitted(shard, key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+      else this.#adopt(shard, key);
+    }
   }
 
   #adopt(shard: Shard, key: string): void {
@@ -224,21 +228,24 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const written = new Map(shard.entries);
     const omitted = omittedKeys(shard);
     for (const key of omitted) written.delete(key);
-    if (omitted.length > 0 && shard.isFull !== true)
+    const isFull = omitted.length > 0;
+    if (isFull && shard.hasWarned !== true)
       this.#runtime.log.warn(
         "a ConfigMap has reached 1 MiB, so a restart would lose the standing of the largest hosts; give those hosts fewer addresses at the peers",
-        { configMap: name, hosts: omitted.length, largest: omitted.at(-1) },
+        { configMap: name, hosts: omitted.length, largest: omitted.at(-1)!.slice("host/".length) },
       );
-    shard.isFull = omitted.length > 0;
+    shard.hasWarned = isFull;
     const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
+    const fullField = isFull ? ',"isFull":true' : "";
     const desired: ConfigMap = {
       apiVersion: "v1",
       kind: "ConfigMap",
       metadata: { namespace, name, labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" } },
-      data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}}` },
+      data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}${fullField}}` },
     };
     await createOrUpdate(client, configMapType, { desired, signal });
     shard.stored = written;
+    shard.isFull = isFull;
     for (const key of shard.unsavedSinceMs.keys())
       if (shard.entries.get(key) === written.get(key)) shard.unsavedSinceMs.delete(key);
   }
@@ -278,9 +285,7 @@ function omittedKeys({ entries }: Shard): readonly string[] {
   return fitEntries(hosts.sort(), bytesOf, freeBytes).omitted;
 }
 
-/** Leaves out the keys that are only missing from the ConfigMap because it is full. Each replica keeps its own entries for them. */
-function adoptableKeys(shard: Shard, keys: readonly string[]): readonly string[] {
-  if (keys.every((key) => shard.stored.has(key))) return keys;
-  const omitted = new Set(omittedKeys(shard));
-  return keys.filter((key) => shard.stored.has(key) || !omitted.has(key));
+/** An entry that a full ConfigMap lacks has not necessarily been deleted, so each replica keeps its own. */
+function mayBeOmitted({ isFull = false, stored, entries }: Shard, key: string): boolean {
+  return isFull && entries.has(key) && !stored.has(key);
 }
