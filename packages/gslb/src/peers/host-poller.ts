@@ -23,7 +23,7 @@ const parallelHostsInAll = 2 * parallelHosts;
 const maxInFlight = 256;
 
 interface CallOptions {
-  /** Called before each host. It is left out if this returns false. */
+  /** Called before each host. Returns false to end the call. */
   readonly take: (host: string) => boolean;
   /** The queue in which a host waits for its turn. */
   readonly queueOf: (host: string) => string;
@@ -49,7 +49,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
   readonly namespaceOf: (host: string) => string;
-  /** A host can be removed while its query is queued. */
+  /** Whether the host is still tracked. It can be removed while its query is queued. */
   readonly isTracked: (host: string) => boolean;
   /** Queued queries are dropped when this returns false. */
   readonly isNeeded: () => boolean;
@@ -125,7 +125,8 @@ export class HostPoller {
 
   /** Queries the hosts in parallel. @returns whether every query was answered */
   queryNow(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
-    return this.#queryHosts(hosts, key, { take: () => true, queueOf: this.#options.namespaceOf });
+    const { namespaceOf } = this.#options;
+    return this.#queryHosts(pollOrder(hosts, namespaceOf), key, { take: () => true, queueOf: namespaceOf });
   }
 
   async #queryHosts(
@@ -139,7 +140,11 @@ export class HostPoller {
     let isComplete = true;
     const queryHost = async (host: string, rest: Iterable<string>): Promise<void> => {
       if (!this.#options.isTracked(host)) return;
-      if (!take(host) || !this.#options.isNeeded()) isComplete = false;
+      if (!take(host)) {
+        isComplete = false;
+        // Discard the remaining hosts, or each would use a turn of the poll that has replaced this one.
+        Array.from(rest);
+      } else if (!this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
         isComplete = false;
         this.#options.onSkipped([host, ...[...rest].filter(take)], order);
