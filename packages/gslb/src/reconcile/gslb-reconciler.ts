@@ -324,7 +324,7 @@ export class GslbReconciler {
     const affected = this.#parts.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
       isCanary: resolved.outcome.kind === "resolved" && resolved.outcome.isCanary === true,
-      ...(graceOf(gslb) && { isDeleted: true }),
+      ...(graceOf(gslb) && { deletedAt: gslb.metadata.deletionTimestamp }),
       hosts: hostsOf(serversOf(gslb, resolved)).concat(kept),
       held: hostsOf((gslb.status ?? this.#latest(gslb)?.plan.status)?.servers ?? []),
     });

@@ -46,3 +46,21 @@ test("a host that is no longer claimed is released", () => {
   claims.set("a/g", claim("1", ["b.x"]));
   assert.deepEqual([claims.holder("a.x"), claims.holder("b.x")], [undefined, "a/g"]);
 });
+
+test("among deleted Gslbs, the one that was deleted last keeps the host, in any order of claims", () => {
+  const at = (second: number) => `2026-01-01T00:00:0${second}Z`;
+  const ranked = [
+    { key: "a/existing", since: at(9) },
+    { key: "a/last", since: at(0), deletedAt: at(6) },
+    { key: "a/successor", since: at(2), deletedAt: at(5) },
+    { key: "a/first", since: at(1), deletedAt: at(5) },
+  ];
+  for (const order of [ranked, ranked.toReversed()]) {
+    const claims = new HostClaims();
+    for (const { key, ...times } of order) claims.set(key, { ...times, hosts: ["h.x"], held: ["h.x"] });
+    for (const { key } of ranked) {
+      assert.equal(claims.holder("h.x"), key);
+      claims.remove(key);
+    }
+  }
+});

@@ -6,8 +6,8 @@ export interface HostClaim {
   readonly since: string;
   /** A canary yields to every other claim, whatever its age. */
   readonly isCanary?: boolean;
-  /** A Gslb in its deletion grace period yields even to a canary. */
-  readonly isDeleted?: boolean;
+  /** The deletion time of a Gslb in its grace period. It yields even to a canary, and to a Gslb that was deleted later. */
+  readonly deletedAt?: string | undefined;
   readonly hosts: readonly string[];
   /** The hosts that the Gslb already owns, according to its status. */
   readonly held: readonly string[];
@@ -17,7 +17,7 @@ interface Claimant {
   readonly key: string;
   readonly since: string;
   readonly isCanary: boolean;
-  readonly isDeleted: boolean;
+  readonly deletedAt: string | undefined;
   readonly isHolding: boolean;
 }
 
@@ -53,10 +53,10 @@ export class HostClaims {
     const text = JSON.stringify(claim);
     const before = this.#claims.get(key);
     if (before?.text === text) return affected;
-    const { since, isCanary = false, isDeleted = false } = claim;
+    const { since, isCanary = false, deletedAt } = claim;
     const hosts = new Set(claim.hosts.map(canonicalName));
     const held = new Set(claim.held.map(canonicalName));
-    const other = { key, since, isCanary, isDeleted, isHolding: false };
+    const other = { key, since, isCanary, deletedAt, isHolding: false };
     const holding = { ...other, isHolding: true };
     for (const host of before?.hosts ?? []) if (!hosts.has(host)) this.#change(host, { key }, affected);
     for (const host of hosts)
@@ -114,7 +114,12 @@ function withClaimant(ranked: readonly Claimant[], claimant: Claimant): Claimant
 }
 
 function byRank(a: Claimant, b: Claimant): number {
-  if (a.isDeleted !== b.isDeleted) return a.isDeleted ? 1 : -1;
+  if (a.deletedAt !== b.deletedAt) {
+    if (a.deletedAt === undefined || b.deletedAt === undefined) return a.deletedAt === undefined ? -1 : 1;
+    return a.deletedAt > b.deletedAt ? -1 : 1;
+  }
+  // Of two that were deleted in the same second, the newer one is the successor.
+  if (a.deletedAt !== undefined && a.since !== b.since) return a.since > b.since ? -1 : 1;
   if (a.isCanary !== b.isCanary) return a.isCanary ? 1 : -1;
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   if (a.isHolding !== b.isHolding) return a.isHolding ? -1 : 1;
