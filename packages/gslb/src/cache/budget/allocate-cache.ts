@@ -23,6 +23,8 @@ export interface CacheDemand {
   readonly usedAs: string;
   /** Only for a Gslb that has hosts in its status. */
   readonly served: ServedGslb | undefined;
+  /** Whether it is a Gslb in its deletion grace period. */
+  readonly isDeleted?: boolean;
 }
 
 export interface ServedGslb {

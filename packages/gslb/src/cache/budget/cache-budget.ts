@@ -105,7 +105,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         namespace,
         name: parseObjectKey(key).name,
         limit: "cache",
-        message: this.#describe(kind, key),
+        message: this.#describe(firstOmitted),
       };
     });
     return { limitBytes: this.#limitBytes, usedBytes: this.#usedBytes, refused };
@@ -203,7 +203,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     for (const { informer, omitted, returning } of this.#tracked.values()) {
       if (informer.type.group !== group || informer.type.plural !== plural) continue;
       if (omitted.has(key) || (returning.has(key) && !informer.lister.has(key)))
-        return this.#describe(informer.type.kind, key);
+        return this.#describe({ kind: informer.type.kind, key });
     }
     return undefined;
   }
@@ -342,22 +342,26 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #report(demand: CacheDemand): void {
     const { kind, key } = demand;
-    const message = this.#describe(kind, key);
+    const message = this.#describe(demand);
     const { informer } = this.#trackedOf(demand);
     const object = { apiVersion: apiVersionOf(informer.type), kind, metadata: parseObjectKey(key) };
     this.#runtime.log.warn("a namespace exceeds the cache budget", { problem: message });
     this.#options.events.record(object, { type: "Warning", reason: "OverBudget", message });
   }
 
-  #describe(kind: string, key: string): string {
+  #describe({ kind, key, isDeleted = false }: Pick<CacheDemand, "kind" | "key" | "isDeleted">): string {
     const limitText = mebibytesText(this.#limitBytes);
     const isReduced = this.#limitBytes < this.#options.limits.cacheBytes;
     const setting = isReduced
       ? "what served hosts leave of MERIDIAN_BUDGET_MIB"
       : "MERIDIAN_BUDGET_CACHE_MIB";
+    const effect = isDeleted
+      ? "was deleted, and its grace period ends early"
+      : "is ignored, and other objects may be too";
+    const remedy = isDeleted ? "use shorter grace periods" : "delete or shrink objects";
     return (
-      `${kind} ${key} is ignored, and other objects may be too, because its namespace exceeds its part of the ${limitText} for informer caches ` +
-      `(${setting}); delete or shrink objects there, or raise the operator's memory limit or that setting`
+      `${kind} ${key} ${effect}, because its namespace exceeds its part of the ${limitText} for informer caches ` +
+      `(${setting}); ${remedy} there, or raise the operator's memory limit or that setting`
     );
   }
 }

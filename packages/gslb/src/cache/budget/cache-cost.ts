@@ -47,10 +47,12 @@ export function cacheDemandOf(
  * @param servedHosts how many of its hosts it still serves. The record budget counts only those.
  */
 export function deletedDemandOf(gslb: Gslb, servedHosts: number): CacheDemand {
-  const demand = cacheDemandOf(gslb, Buffer.from(JSON.stringify(gslb)), { kind: "Gslb", peerCount: 0 });
+  const json = Buffer.from(JSON.stringify(gslb));
+  const demand = { ...cacheDemandOf(gslb, json, { kind: "Gslb", peerCount: 0 }), isDeleted: true };
   const { served, bytes } = demand;
-  // It counts as the newest object, so that it never displaces one that exists.
-  if (served === undefined || servedHosts === 0)
+  if (served === undefined) return demand;
+  // It counts as the newest object, so that it never displaces an existing one in its namespace.
+  if (servedHosts === 0)
     return {
       ...demand,
       served: undefined,
