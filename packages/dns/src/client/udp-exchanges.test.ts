@@ -178,6 +178,14 @@ for (const rcode of [servfail, refused]) {
     assert.deepEqual(await probe(3), ["refused", "answered", "answered"]);
   });
 
+  test(`a retry that gets response code ${rcode} keeps its port for the next message`, async () => {
+    const { sockets, probe, splitFlows } = await open();
+    splitFlows("drop", rcode);
+    assert.deepEqual([await probe(3), sockets.opened], [["lost", "refused", "refused"], 2]);
+    splitFlows(rcode, 0);
+    assert.deepEqual(await probe(1), ["answered"]);
+  });
+
   test(`a query that gets response code ${rcode} keeps its port`, async () => {
     const { sockets, query, splitFlows } = await open();
     splitFlows(rcode, 0);
