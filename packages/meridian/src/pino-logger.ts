@@ -18,9 +18,13 @@ export interface LogOptions {
 const secretFields = ["token", "authorization", "password", "privateKeyPem", "privateKey", "kubeconfig"];
 
 /** The limit on buffered output while writes fail, for example because the disk is full. */
-const unwrittenBytesMax = 64 * 1024;
+const unwrittenBytesMax = 2 * 2 ** 20;
+/** While a pipe is full, this much is buffered. Beyond that, a write waits for the reader, so that no line is lost. */
+const backlogBytesMax = 2 ** 20;
+const retryMs = 10;
+const exitTimeoutMs = 2_000;
 
-/** Implements `Logger` with pino. Writes are synchronous, so that a crash loses no lines. */
+/** Implements `Logger` with pino. Writes are synchronous unless the pipe is full, so that a crash rarely loses lines. */
 export function pinoLogger(options: LogOptions): Logger {
   const write = options.write;
   const sink: DestinationStream = write === undefined ? standardOutput(options.fd ?? 2) : { write };
@@ -57,7 +61,25 @@ function errorFields(error: unknown): unknown {
 
 /** Ignores write errors, so that an unwritable log does not stop the server. */
 function standardOutput(fd: 1 | 2): DestinationStream {
-  const sink = destination({ fd, sync: true, maxLength: unwrittenBytesMax });
+  let retry: NodeJS.Timeout | undefined;
+  let exitDeadlineMs: number | undefined;
+  const flush = (): void => {
+    retry = undefined;
+    process.off("exit", flushAtExit);
+    sink.write("");
+  };
+  const flushAtExit = (): void => {
+    exitDeadlineMs = performance.now() + exitTimeoutMs;
+    flush();
+  };
+  // Returning true blocks the thread for 100 ms, which would delay failovers after every burst of lines.
+  const retryEAGAIN = (_error: Error, writingBytes: number, queuedBytes: number): boolean => {
+    if (exitDeadlineMs !== undefined) return performance.now() < exitDeadlineMs;
+    if (retry === undefined) process.on("exit", flushAtExit);
+    retry ??= setTimeout(flush, retryMs).unref();
+    return writingBytes + queuedBytes > backlogBytesMax;
+  };
+  const sink = destination({ fd, sync: true, maxLength: unwrittenBytesMax, retryEAGAIN });
   sink.on("error", () => {});
   return sink;
 }

@@ -97,3 +97,16 @@ test("a Gslb that has no hosts for another reason is not logged as lacking a zon
   new GslbLog(log, "eu").onReconciled("demo/a", planChanges(plan(["eu"]), plan(undefined, "HostConflict")));
   assert.deepEqual(lines, []);
 });
+
+test("no further host is logged after 1,000 addresses", () => {
+  const { log, lines } = logged();
+  const one = plan(["eu"]);
+  const A = Array.from({ length: 200 }, (_, at) => `192.0.2.${at}`);
+  const decision = { targets: new Map([["eu", { A, AAAA: [] }]]), reasons: [] };
+  const hosts = Array.from({ length: 50 }, (_, at) => ({ ...one.hosts[0]!, host: `h${at}.z`, decision }));
+  new GslbLog(log, "eu").onReconciled("demo/a", planChanges(plan(undefined), { ...one, hosts }));
+  assert.deepEqual(
+    lines.map(([, message]) => message),
+    [...Array(5).fill("Final target list"), "the targets of further hosts changed too"],
+  );
+});

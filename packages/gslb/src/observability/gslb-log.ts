@@ -5,6 +5,9 @@ import { complexityProblem, type GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 import { rankOf } from "../policy/strategy-table.ts";
 
+/** Limits the bytes that one reconcile logs if hosts have many addresses. */
+const loggedTargetsMax = 1_000;
+
 /** Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged. */
 export class GslbLog {
   readonly #log: Logger;
@@ -27,10 +30,15 @@ export class GslbLog {
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
         gslb: key,
       });
-    for (const { host, health, decision } of withNewTargets.slice(0, reportedHostsMax)) {
+    const logged = { hosts: 0, targets: 0 };
+    for (const { host, health, decision } of withNewTargets) {
+      if (logged.hosts === reportedHostsMax || logged.targets >= loggedTargetsMax)
+        return this.#log.info("the targets of further hosts changed too", { gslb: key });
       if (decision === undefined) continue;
       const { A, AAAA } = answeredTargets(decision);
       const targets = [...A, ...AAAA];
+      logged.hosts += 1;
+      logged.targets += targets.length;
       const change = changed.get(host);
       const fields = { gslb: key, host, targets };
       if (change?.cause === "failover") this.#logFailover(after, { ...fields, workload: health });
@@ -40,8 +48,6 @@ export class GslbLog {
         ...(change === undefined ? {} : { cause: change.cause, from: change.from, to: change.to }),
       });
     }
-    if (withNewTargets.length > reportedHostsMax)
-      this.#log.info("the targets of further hosts changed too", { gslb: key });
   }
 
   #logFailover(plan: GslbPlan, fields: Readonly<Record<string, unknown>>): void {

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { test } from "node:test";
+
+for (const [when, ending] of [
+  ["while the process is idle", "process.stdin.resume()"],
+  ["when the process exits", "process.exit()"],
+])
+  test(
+    `a full pipe does not block the logger, and the lines follow in order ${when}`,
+    { timeout: 60_000 },
+    async (t) => {
+      // Opening process.stderr makes the pipe non-blocking, as it is in the operator.
+      const script = `
+      import { pinoLogger } from ${JSON.stringify(new URL("./pino-logger.js", import.meta.url))};
+      process.stderr;
+      const log = pinoLogger({ format: "json", level: "info" });
+      for (let index = 0; index < 500; index++) log.info("é".repeat(500), { index });
+      console.log("logged");
+      ${ending}`;
+      const child = spawn(process.execPath, ["--input-type=module", "--eval", script]);
+      t.after(() => child.kill("SIGKILL"));
+      await once(child.stdout, "data");
+      const indexes = [];
+      for await (const line of createInterface(child.stderr))
+        if (indexes.push(JSON.parse(line).index) === 500) break;
+      assert.deepEqual(indexes, [...Array(500).keys()]);
+    },
+  );
