@@ -92,12 +92,26 @@ export function ipv6ToText(bytes: Uint8Array): string {
   return `${write(groups.slice(0, best.start))}::${write(groups.slice(best.start + best.length))}`;
 }
 
+/** By character code. -1 for a character that is not a hexadecimal digit. */
+const hexDigits = Int8Array.from({ length: 128 }, (_, code) =>
+  "0123456789abcdef".indexOf(String.fromCharCode(code).toLowerCase()),
+);
+
 function readGroups(text: string): number[] | undefined {
   if (text === "") return [];
   const groups: number[] = [];
-  for (const group of text.split(":")) {
-    if (!/^[0-9a-fA-F]{1,4}$/.test(group)) return undefined;
-    groups.push(Number.parseInt(group, 16));
+  let [value, digits] = [0, 0];
+  // Scanning is faster than `split` and a regular expression, and a zone can have 100,000 addresses.
+  for (let at = 0; at <= text.length; at++) {
+    if (at === text.length || text[at] === ":") {
+      if (digits === 0) return undefined;
+      groups.push(value);
+      value = digits = 0;
+    } else {
+      const digit = hexDigits[text.charCodeAt(at)] ?? -1;
+      if (digit < 0 || ++digits > 4) return undefined;
+      value = 16 * value + digit;
+    }
   }
   return groups;
 }

@@ -1,4 +1,5 @@
 import type { Endpoint } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { rcodeToText, typeFromText, typeToText } from "../message/codes.ts";
 import type { Message, MessageRecord } from "../message/message.ts";
 import { foldNameText } from "../name/name.ts";
@@ -47,9 +48,10 @@ function followChain(
 ): { readonly name: string; readonly complete: boolean } {
   let name = start;
   const byOwner = new Map<string, MessageRecord[]>();
+  const folded = new Map<string, string>();
   for (const record of records) {
-    const owner = foldNameText(record.name);
-    byOwner.set(owner, [...(byOwner.get(owner) ?? []), record]);
+    const owner = getOrInsert(folded, record.name, () => foldNameText(record.name));
+    getOrInsert(byOwner, owner, (): MessageRecord[] => []).push(record);
   }
   const seen = new Set([name]);
   for (let step = 0; step < chainStepsMax; step++) {

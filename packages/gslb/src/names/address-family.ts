@@ -71,6 +71,8 @@ export function familyOf(address: string): AddressFamily | undefined {
 
 /** Whether an address is unspecified, multicast or the broadcast address: no client can connect to it. */
 export function isUnconnectable(address: string): boolean {
+  // Most addresses need not be parsed.
+  if (!/^(0|2[235]\d\.|:|ff)/i.test(address)) return false;
   if (isIpv4(address)) return /^(0\.0\.0\.0$|22[4-9]\.|23\d\.|255\.255\.255\.255$)/.test(address);
   return isIpv6(address) && /^(::$|ff[0-9a-f]{2}:)/.test(canonicalIpv6(address));
 }
@@ -96,10 +98,10 @@ export function splitFamilies(addresses: readonly string[]): {
   const AAAA = new Set<string>();
   const refused: string[] = [];
   for (const address of addresses) {
-    const family = familyOf(address);
-    if (family === "A") A.add(address);
-    else if (family === "AAAA") AAAA.add(canonicalIpv6(address));
-    else refused.push(address);
+    const bytes = parseIpAddress(address);
+    if (bytes === undefined) refused.push(address);
+    else if (bytes.length === 4) A.add(address);
+    else AAAA.add(formatIpAddress(bytes));
   }
   return { targets: { A: [...A], AAAA: [...AAAA] }, refused };
 }

@@ -116,13 +116,16 @@ export function mixedAddressWarnings(
   hosts: readonly HostPlan[],
 ): readonly string[] {
   if (addressFilter !== undefined || strategy.hasInternalAnswers === true) return [];
+  // Thousands of hosts can have the same addresses, so each is parsed only once.
+  const known = new Map<string, boolean>();
+  const isPrivate = (address: string): boolean =>
+    getOrInsert(known, address, () => isPrivateAddress(address));
   // The warning appears in the clusters that have the private addresses.
   const mixed = hosts.find(({ exposed, views }, index) => {
     if (exposed === hosts[index - 1]?.exposed && views === hosts[index - 1]?.views) return false;
     const own = addressesOf(exposed);
     return (
-      own.some(isPrivateAddress) &&
-      ![...own, ...views.flatMap(({ targets }) => targets)].every(isPrivateAddress)
+      own.some(isPrivate) && !(own.every(isPrivate) && views.every(({ targets }) => targets.every(isPrivate)))
     );
   });
   if (mixed === undefined) return [];
