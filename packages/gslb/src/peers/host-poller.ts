@@ -82,6 +82,8 @@ export class HostPoller {
   /** Whether the newest completed A query was answered. Used only to pace queries. */
   #isResponsive = false;
   #lastSentAtMs = Number.NEGATIVE_INFINITY;
+  /** A moving average of the records per response. */
+  #averageRecords = 0;
   #round: PollRound | undefined;
   #roundKey: TsigKey | undefined;
   /** Hosts that are due in the current round and not yet queried, oldest first. */
@@ -154,7 +156,7 @@ export class HostPoller {
         const isFresh = latest !== undefined && latest.order > order && latest.key === key;
         const pending = isFresh ? latest : this.#query(host, key);
         if (!isFresh) {
-          this.#batches.now.add();
+          this.#batches.now.add(this.#averageRecords);
           this.#latest.delete(host);
           this.#latest.set(host, pending);
         }
@@ -277,7 +279,7 @@ export class HostPoller {
       }
       this.#due.delete(host);
       if (!this.#options.isTracked(host)) continue;
-      this.#batches.round.add();
+      this.#batches.round.add(this.#averageRecords);
       this.#inFlightSinceMs.push(nowMs);
       tasks.start("peer queries", () =>
         this.#queryScheduled(host, this.#roundKey).finally(() => {
@@ -341,11 +343,16 @@ export class HostPoller {
           );
     const queryFamily = async (family: AddressFamily): Promise<boolean> => {
       const verdict = await query(localTargetsName(host, zone), family);
-      if (verdict.state === "answered") onServer(verdict.server);
+      if (verdict.state === "answered") {
+        onServer(verdict.server);
+        this.#averageRecords += (verdict.records.length - this.#averageRecords) / 16;
+      }
       let answer = peerAnswer(verdict, family);
       // Targets are applied together with the report, or a peer that is waiting would get traffic for a moment.
       if (report !== undefined && answer.kind === "answered")
         answer = { ...answer, reportText: await report };
+      // IPv6 targets wait for the A result, or the peer could be picked while IPv4 clients get no address.
+      if (family === "AAAA" && answer.kind === "answered" && answer.targets.length > 0) await a;
       onAnswer({ host, family, answer, order, key });
       return answer.kind === "answered" || (family === "AAAA" && verdict.state === "refused");
     };

@@ -213,3 +213,37 @@ test("hosts that are added while the peer's address becomes known are not all qu
   assert.ok(peer.asked.length < 2_100, `${peer.asked.length} queries`);
   session.close();
 });
+
+test("a polled dual-stack peer never has only its IPv6 targets because an A query is slow or fails", async () => {
+  const { simulation, peer, session, views } = openSession(["a.x"]);
+  const { query } = peer.client;
+  peer.client.query = async (question) => {
+    const { name, type } = question;
+    const records = [{ name, type, ttl: 1, data: "2001:db8::1" }];
+    if (type !== "AAAA") return query(question);
+    return {
+      state: "answered",
+      outcome: "data",
+      authoritative: true,
+      records,
+      authority: [],
+      additional: [],
+      server,
+    };
+  };
+  const seen: string[] = [];
+  views.on("change", () =>
+    seen.push(
+      views
+        .of("a.x")
+        .map(({ state }) => state)
+        .join(),
+    ),
+  );
+  peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
+  session.setServers([server]);
+  await simulation.run({ untilMs: 100 });
+  peer.failingName = "localtargets-a.x";
+  await simulation.run({ untilMs: 100_000 });
+  assert.deepEqual(seen, ["fresh,unknown", "fresh,fresh", "unreachable,unreachable"]);
+});

@@ -17,3 +17,15 @@ test("a batch grows with the time that other work took, from 12 to 64 hosts", ()
   });
   assert.deepEqual(sizes, [12, 40, 64, 12]);
 });
+
+test("hosts with large responses go in smaller batches, with a pause for each record", () => {
+  const batchOf = (records: number) => {
+    let pauseMs;
+    const clock = { monotonicMs: () => 0, after: (ms: number) => (pauseMs = ms) } as unknown as Clock;
+    const batches = new QueryBatches(clock, () => {});
+    let size = 0;
+    for (; !batches.isPaused; size++) batches.add(records);
+    return `${size} hosts, ${pauseMs} ms`;
+  };
+  assert.deepEqual([8, 28, 208].map(batchOf), ["12 hosts, 0 ms", "4 hosts, 8 ms", "1 hosts, 20 ms"]);
+});

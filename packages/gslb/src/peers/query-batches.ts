@@ -7,12 +7,16 @@ import type { Clock } from "@meridian/runtime";
 const batchHosts = { min: 12, perMs: 0.5, max: 64 };
 /** Queries allocate memory, which prolongs a garbage collection's final pause. They cannot wait for it, as a failover may depend on them. */
 const pauseDuringCollectionMs = 40;
+/** Hosts are paced by the records that they return beyond the usual number, or large responses would arrive faster than they are read. */
+const pacing = { usualRecords: 8, msPerRecord: 0.1 };
 
 /** Splits the queries for many hosts into batches, and lets other work run between them. */
 export class QueryBatches {
   readonly #clock: Clock;
   readonly #onResume: () => void;
   #hostsLeft = batchHosts.min;
+  /** The pause that the current batch needs for its large responses. */
+  #pacingMs = 0;
 
   constructor(clock: Clock, onResume: () => void) {
     this.#clock = clock;
@@ -23,10 +27,20 @@ export class QueryBatches {
     return this.#hostsLeft <= 0;
   }
 
-  /** Counts a host that is being queried. The last one of a batch starts the pause. */
-  add(): void {
-    if (--this.#hostsLeft !== 0) return;
-    const pauseMs = this.#clock.garbageCollection?.() === undefined ? 0 : pauseDuringCollectionMs;
+  /**
+   * Counts a host that is being queried. The last one of a batch starts the pause.
+   *
+   * @param expectedRecords per response. Each millisecond of pacing also counts as one host of the batch.
+   */
+  add(expectedRecords = 0): void {
+    if (this.isPaused) return;
+    const pacingMs = pacing.msPerRecord * Math.max(0, expectedRecords - pacing.usualRecords);
+    this.#pacingMs += pacingMs;
+    this.#hostsLeft -= 1 + pacingMs;
+    if (!this.isPaused) return;
+    const isCollecting = this.#clock.garbageCollection?.() !== undefined;
+    const pauseMs = Math.max(this.#pacingMs, isCollecting ? pauseDuringCollectionMs : 0);
+    this.#pacingMs = 0;
     const dueAtMs = this.#clock.monotonicMs() + pauseMs;
     this.#clock.after(pauseMs, () => {
       const { min, perMs, max } = batchHosts;

@@ -25,8 +25,10 @@ export class ViewRecorder {
     return ++this.#lastOrder;
   }
 
+  /** A failed A query fails both families. A peer that kept only its IPv6 targets would still be picked. */
   record({ host, family, answer, order }: HostAnswer): void {
     const { views, zone, geoTag } = this.#options;
+    if (family === "A" && answer.kind === "failed") return this.recordFailure([host], answer.verdict, order);
     views.record({ host, family, zone, geoTag }, answer, order);
   }
 
