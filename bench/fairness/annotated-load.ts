@@ -2,7 +2,14 @@ import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { types } from "../../test/simulation/fleet/application.ts";
 import { ownTag, peerTag } from "../footprint/footprint-fleet.ts";
-import { largeGslb, setReady, sharedPlace, type TenantLoad, type TenantStep } from "./tenant-loads.ts";
+import {
+  indexes,
+  largeGslb,
+  setReady,
+  sharedPlace,
+  type TenantLoad,
+  type TenantStep,
+} from "./tenant-loads.ts";
 
 /** The only address that the operator may probe. */
 export const checkedAddress = "127.0.0.1";
@@ -59,6 +66,31 @@ export function annotatedGslb(hosts: number): TenantLoad {
     step("deleted with a grace period", "192.0.2.16", (client) => client.delete(types.gslb, sharedPlace)),
   ];
   return { name: `${large.name} and annotations`, steps, followsPeers: true };
+}
+
+/** A Gslb whose responses are too large for UDP. Its only IPv4 address shows when a change is served. */
+export function manyAddresses(hosts: number): TenantLoad {
+  const { name, steps } = largeGslb(hosts);
+  const ipv6 = indexes(100).map((index) => `fd12:3456:789a:bcde:1234:5678:9abc:${1000 + index}`);
+  const grows = (what: string, target: string): TenantStep => ({
+    name: what,
+    apply: annotate({
+      "k8gb.io/exposed-ip-addresses": [target, ...ipv6].join(),
+      "meridian/when-all-down": "all",
+    }),
+    answer: { name: steps[0]!.answer.name, target },
+  });
+  return {
+    name: `${name} and 101 addresses`,
+    steps: [
+      steps[0]!,
+      grows("gets the addresses", "10.0.0.1"),
+      steps.find(({ isAtPeer }) => isAtPeer)!,
+      { ...grows("gets them at the peer", "10.0.0.2"), isAtPeer: true },
+      grows("one address changes", "10.0.0.3"),
+    ],
+    followsPeers: true,
+  };
 }
 
 function annotate(annotations: Record<string, string>): TenantStep["apply"] {

@@ -23,16 +23,16 @@ import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { Sample } from "../report/sample.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
-import { annotatedGslb, checkedAddress } from "./annotated-load.ts";
+import { annotatedGslb, checkedAddress, manyAddresses } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
 import {
   gslbsByLabel,
   largeEndpoint,
   largeGslb,
-  polledGslb,
   setReady,
   tenantNamespace,
+  withoutKey,
   type TenantLoad,
   type TenantStep,
 } from "./tenant-loads.ts";
@@ -112,7 +112,9 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
   const cases = [
     ...sizes.map((hosts) => caseOf(largeGslb(hosts), hosts > defaultLimit.hostsMax ? 512 : defaultLimit.MiB)),
     ...[
-      polledGslb(2 * gslbs),
+      withoutKey(largeGslb(2 * gslbs)),
+      manyAddresses(Math.ceil(gslbs / 4)),
+      withoutKey(manyAddresses(Math.ceil(gslbs / 4))),
       annotatedGslb(2 * gslbs),
       largeEndpoint(endpointNames),
       gslbsByLabel(gslbs),

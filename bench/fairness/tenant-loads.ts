@@ -97,8 +97,7 @@ export function largeGslb(hosts: number): TenantLoad {
   return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
 }
 
-export function polledGslb(hosts: number): TenantLoad {
-  const { name, steps } = largeGslb(hosts);
+export function withoutKey({ name, steps }: TenantLoad): TenantLoad {
   return {
     name: `${name}, without the peer key`,
     steps: steps.filter(({ needsKey = false }) => !needsKey),
