@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from "@meridian/runtime";
-import { printable } from "@meridian/runtime/internal";
+import { getOrInsert, printable } from "@meridian/runtime/internal";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
 
 /** `json` for log collectors, `pretty` for a terminal. */
@@ -24,10 +24,14 @@ const backlogBytesMax = 2 ** 20;
 const retryMs = 10;
 const exitTimeoutMs = 2_000;
 
+/** Loggers share the buffer of a file descriptor, so that one's line cannot land inside another's. */
+const outputs = new Map<1 | 2, DestinationStream>();
+
 /** Implements `Logger` with pino. Writes are synchronous unless the pipe is full, so that a crash rarely loses lines. */
 export function pinoLogger(options: LogOptions): Logger {
-  const write = options.write;
-  const sink: DestinationStream = write === undefined ? standardOutput(options.fd ?? 2) : { write };
+  const { write, fd = 2 } = options;
+  const sink: DestinationStream =
+    write === undefined ? getOrInsert(outputs, fd, () => standardOutput(fd)) : { write };
   const stream =
     options.format === "json"
       ? sink
