@@ -30,7 +30,7 @@ interface Shard {
   isForced?: boolean;
   /** Whether `stored` omits hosts that do not fit. */
   isFull?: boolean;
-  /** Whether this replica has logged that. */
+  /** Whether this replica has logged that the ConfigMap is full. */
   hasWarned?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
@@ -285,7 +285,7 @@ function omittedKeys({ entries }: Shard): readonly string[] {
   return fitEntries(hosts.sort(), bytesOf, freeBytes).omitted;
 }
 
-/** An entry that a full ConfigMap lacks has not necessarily been deleted, so each replica keeps its own. */
+/** A host that a full ConfigMap lacks has not necessarily been deleted, so each replica keeps its own entry. */
 function mayBeOmitted({ isFull = false, stored, entries }: Shard, key: string): boolean {
-  return isFull && entries.has(key) && !stored.has(key);
+  return isFull && key.startsWith("host/") && entries.has(key) && !stored.has(key);
 }
