@@ -54,6 +54,7 @@ test("among deleted Gslbs, the one that was deleted last keeps the host, in any 
     { key: "a/last", since: at(0), deletedAt: at(6) },
     { key: "a/successor", since: at(2), deletedAt: at(5) },
     { key: "a/first", since: at(1), deletedAt: at(5) },
+    { key: "a/canary", since: at(3), deletedAt: at(7), isCanary: true },
   ];
   for (const order of [ranked, ranked.toReversed()]) {
     const claims = new HostClaims();

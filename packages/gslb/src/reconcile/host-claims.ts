@@ -31,6 +31,7 @@ export interface HostMove {
 /**
  * Decides which Gslb owns each host. The oldest claimant wins, regardless of event order and restarts. Among Gslbs
  * created in the same second, the current owner wins, and otherwise the first by `namespace/name`.
+ * `HostClaim` has the exceptions for canaries and deleted Gslbs.
  */
 export class HostClaims {
   readonly #claimants = new Map<string, Claimant[]>();
@@ -114,13 +115,13 @@ function withClaimant(ranked: readonly Claimant[], claimant: Claimant): Claimant
 }
 
 function byRank(a: Claimant, b: Claimant): number {
-  if (a.deletedAt !== b.deletedAt) {
-    if (a.deletedAt === undefined || b.deletedAt === undefined) return a.deletedAt === undefined ? -1 : 1;
-    return a.deletedAt > b.deletedAt ? -1 : 1;
-  }
-  // Of two that were deleted in the same second, the newer one is the successor.
-  if (a.deletedAt !== undefined && a.since !== b.since) return a.since > b.since ? -1 : 1;
+  if ((a.deletedAt === undefined) !== (b.deletedAt === undefined)) return a.deletedAt === undefined ? -1 : 1;
   if (a.isCanary !== b.isCanary) return a.isCanary ? 1 : -1;
+  if (a.deletedAt !== undefined && b.deletedAt !== undefined) {
+    if (a.deletedAt !== b.deletedAt) return a.deletedAt > b.deletedAt ? -1 : 1;
+    // Of two that were deleted in the same second, the newer one is the successor.
+    if (a.since !== b.since) return a.since > b.since ? -1 : 1;
+  }
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   if (a.isHolding !== b.isHolding) return a.isHolding ? -1 : 1;
   return a.key < b.key ? -1 : 1;
