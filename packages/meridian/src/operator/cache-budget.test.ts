@@ -249,4 +249,6 @@ test("deleted Gslbs that have lost their host to a successor do not pile up, and
   const stored = new Set(JSON.stringify(grace).match(/\bg\d+\b/g));
   assert.ok(stored.has("g11") && stored.size <= 6, [...stored].join());
   assert.equal(cachedIngresses(), 7);
+  const events = await fleet.complete(client().list(eventType, { namespace: "demo" }));
+  assert.match(JSON.stringify(events), /Gslb demo\/g\d+ was deleted, and its grace period ends early/);
 });
