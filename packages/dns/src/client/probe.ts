@@ -44,8 +44,8 @@ export function probe(parts: ClientParts, question: DnsProbe): () => void {
         const cookie = reply.edns?.options.find(({ code }) => code === cookieOption);
         if (cookie !== undefined && !memory.takeCookie(server, cookie.octets)) return;
         const verdict = reply.truncated ? undefined : classifyReply(reply, question, server);
-        // Another port may reach a backend that works. A retry keeps its port, because it may have found the only
-        // backend that is up, and that one may answer other queries.
+        // Another port may reach a backend that works. A retry keeps its port until the next probe, because it may have
+        // found the only backend that is up, and that one may answer other queries.
         if (verdict?.state === "refused" && unansweredAtMs === undefined) udp.reportFailure(server, sentAtMs);
         onResponse(verdict);
       },

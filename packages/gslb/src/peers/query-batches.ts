@@ -30,7 +30,7 @@ export class QueryBatches {
   /**
    * Counts a host that is being queried. The last one of a batch starts the pause.
    *
-   * @param expectedRecords per response. Each millisecond of pacing also counts as one host of the batch.
+   * @param expectedRecords the number of records per response. Each millisecond of pacing also counts as one host of the batch.
    */
   add(expectedRecords = 0): void {
     if (this.isPaused) return;
