@@ -1,3 +1,4 @@
+import type { Steps } from "@meridian/runtime/internal";
 import type { WireRecord } from "../zone/wire-record.ts";
 
 /** Offsets in the header of a packed record. The owner and the RDATA follow it. */
@@ -22,7 +23,7 @@ export function packRecords(records: readonly WireRecord[]): string {
   return bytes.toString("latin1");
 }
 
-export function unpackRecords(packed: string): readonly WireRecord[] {
+export function* unpackRecords(packed: string): Steps<readonly WireRecord[]> {
   const bytes = new Uint8Array(Buffer.from(packed, "latin1"));
   const view = new DataView(bytes.buffer);
   const records: WireRecord[] = [];
@@ -36,6 +37,7 @@ export function unpackRecords(packed: string): readonly WireRecord[] {
       rdata: bytes.subarray(rdataAt, end),
     });
     at = end;
+    yield;
   }
   return records;
 }

@@ -53,11 +53,11 @@ test("a journal returns the deltas since a serial, or undefined for an unknown s
   const { journal: kept, emit } = journal(10_000);
   for (let serial = 1; serial < 5; serial++) emit(step(serial, [], [a(`n${serial}.p.test`)]));
   assert.deepEqual(
-    kept.since(3)?.map((delta) => delta.fromSerial),
+    finish(kept.since(3))?.map((delta) => delta.fromSerial),
     [3, 4],
   );
-  assert.equal(kept.since(0), undefined);
-  assert.equal(kept.since(5), undefined);
+  assert.equal(finish(kept.since(0)), undefined);
+  assert.equal(finish(kept.since(5)), undefined);
 });
 
 test("a journal returns records unchanged, up to the largest values of their fields", () => {
@@ -70,7 +70,7 @@ test("a journal returns records unchanged, up to the largest values of their fie
   );
   const { journal: kept, emit } = journal(100_000);
   emit(delta);
-  assert.deepEqual(kept.since(1), [delta]);
+  assert.deepEqual(finish(kept.since(1)), [delta]);
 });
 
 test("a journal drops the oldest deltas at its size limit, and any delta that exceeds it", () => {
@@ -78,19 +78,19 @@ test("a journal drops the oldest deltas at its size limit, and any delta that ex
   const { journal: kept, emit } = journal(1_000);
   for (let serial = 1; serial < 100; serial++) emit({ ...one, fromSerial: serial, toSerial: serial + 1 });
   assert.ok(kept.octets <= 1_000 && kept.octets > 500);
-  assert.equal(kept.since(1), undefined);
-  assert.ok(kept.since(99) !== undefined);
+  assert.equal(finish(kept.since(1)), undefined);
+  assert.ok(finish(kept.since(99)) !== undefined);
   emit({ ...step(100, [], []), added: Array.from({ length: 200 }, () => a("x.p.test")) });
   assert.equal(kept.octets, 0);
-  assert.equal(kept.since(99), undefined);
+  assert.equal(finish(kept.since(99)), undefined);
 });
 
 test("a journal is cleared after a gap in the serials", () => {
   const { journal: kept, emit } = journal(10_000);
   emit(step(1, [], []));
   emit(step(7, [], []));
-  assert.equal(kept.since(1), undefined);
-  assert.equal(kept.since(7)?.length, 1);
+  assert.equal(finish(kept.since(1)), undefined);
+  assert.equal(finish(kept.since(7))?.length, 1);
 });
 
 test("condensing deltas omits changes that cancel out", () => {

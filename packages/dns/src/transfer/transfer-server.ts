@@ -214,12 +214,10 @@ export class TransferServer {
     const soa = soaToRecord(zone.origin, zone.soa);
     // RFC 1995 §2: a client with the same or a newer serial is up to date.
     if (haveSerial === zone.serial || isNewerSerial(haveSerial, zone.serial)) return [soa];
-    const deltas = journal.since(haveSerial);
+    const deltas = yield* journal.since(haveSerial);
     if (deltas === undefined) return undefined;
     const delta = yield* condenseDeltas(deltas);
-    // Send the full zone if the delta would be larger.
-    if (delta.removed.length + delta.added.length > zone.nameCount + 4) return undefined;
-    return incremental(soa, delta);
+    return (yield* isLargerThanZone(delta, zone)) ? undefined : incremental(soa, delta);
   }
 
   #journal(zone: TransferableZone): ZoneJournal {
@@ -241,6 +239,19 @@ export class TransferServer {
     this.counters.refused++;
     return composeRefusal(message, refusal);
   }
+}
+
+/** Whether the delta has more records than the zone. It stops counting at the delta's size. */
+function* isLargerThanZone({ removed, added }: ZoneDelta, zone: TransferableZone): Steps<boolean> {
+  // Two SOA records and one replaced record are always sent as a delta.
+  let excess = removed.length + added.length - 4;
+  if (excess <= zone.nameCount) return false;
+  using snapshot = zone.snapshot();
+  for (const _record of snapshot.records()) {
+    if (--excess === 0) return false;
+    yield;
+  }
+  return true;
 }
 
 /** Yields the records of a full transfer, with the SOA only first and last (RFC 5936 §2.2). */

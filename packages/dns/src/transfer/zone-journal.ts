@@ -35,9 +35,12 @@ export class ZoneJournal {
   }
 
   /** Returns the deltas from `serial` to the newest, oldest first, or `undefined` if they are not all stored. */
-  since(serial: number): readonly ZoneDelta[] | undefined {
+  *since(serial: number): Steps<readonly ZoneDelta[] | undefined> {
     const first = this.#steps.findIndex(({ fromSerial }) => fromSerial === serial);
-    return first < 0 ? undefined : this.#steps.slice(first).map(unpackDelta);
+    if (first < 0) return undefined;
+    const deltas: ZoneDelta[] = [];
+    for (const packed of this.#steps.slice(first)) deltas.push(yield* unpackDelta(packed));
+    return deltas;
   }
 
   #append(delta: ZoneDelta): void {
@@ -68,8 +71,8 @@ export class ZoneJournal {
   }
 }
 
-function unpackDelta({ fromSerial, toSerial, removed, added }: PackedDelta): ZoneDelta {
-  return { fromSerial, toSerial, removed: unpackRecords(removed), added: unpackRecords(added) };
+function* unpackDelta({ fromSerial, toSerial, removed, added }: PackedDelta): Steps<ZoneDelta> {
+  return { fromSerial, toSerial, removed: yield* unpackRecords(removed), added: yield* unpackRecords(added) };
 }
 
 /** Condenses several deltas into one with the same effect, as RFC 1995 allows. Changes that cancel out are omitted. */
