@@ -258,7 +258,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     members,
     servedZones,
     recordProblems: new RecordProblems(),
-    serials: new SerialStore(client, namespace),
+    serials: new SerialStore(runtime.clock, client, namespace),
     serialWatcher: watchConfigMaps({ fieldSelector: `metadata.name=${serialsName}` }),
     differences: new LastingDifferences(),
   };

@@ -40,7 +40,7 @@ function open(
     notified.push(soa!.serial);
     return [];
   };
-  const store = new SerialStore(server.client, "k8gb");
+  const store = new SerialStore(runtime.clock, server.client, "k8gb");
   const view = new LocalView(runtime, {
     zone: "cloud.example.com",
     mname: "gslb-ns-eu-cloud.example.com",
@@ -320,4 +320,29 @@ test("an invalid record set does not keep other changes out of the view", async 
   fixture.view.set(`bad.${origin}`, [{ name: `bad.${origin}`, type: "A", ttl: 5, data: ["nonsense"] }]);
   await fixture.publish("192.0.2.1");
   assert.deepEqual(contentOf(fixture), ["192.0.2.1"]);
+});
+
+test("two replicas both keep publishing while the content changes faster than serials are stored", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock } = simulation.node({ name: "api", addresses: ["10.0.0.9"] }).runtime;
+  const server = new FakeObjects();
+  const { get, update } = server.client;
+  const delayed = <T>(request: () => Promise<T>) =>
+    clock
+      .sleep(10)
+      .then(request)
+      .finally(() => clock.sleep(10));
+  server.client.get = (type, ref) => delayed(() => get(type, ref));
+  server.client.update = (type, object) => delayed(() => update(type, object));
+  const replicas = [open(server, simulation, "10.0.0.1"), open(server, simulation, "10.0.0.2")];
+  for (const replica of replicas) await replica.publish("192.0.2.0");
+  for (let change = 1; change < 250; change++)
+    for (const replica of replicas) {
+      replica.view.set(host, [{ name: host, type: "A", ttl: 5, data: [`192.0.2.${change}`] }]);
+      replica.view.touch();
+      await replica.settle(3);
+      assert.equal(replica.authority.zone(origin)!.ready, true);
+      const lag = change - Number(contentOf(replica)[0]!.split(".")[3]);
+      assert.ok(lag <= 50, `${lag} changes behind`);
+    }
 });

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 import { absentIfNotFound, type KubeClient } from "@meridian/controller";
 import { isNewerSerial, nextSerial } from "@meridian/dns";
 import { configMapType, isAlreadyExists, isConflict, isNotFound, type ConfigMap } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
 import * as v from "valibot";
 import { canonicalName } from "../names/dns-name.ts";
 import { objectOf, parseJson } from "../resources/stored-json.ts";
@@ -32,7 +33,14 @@ export interface SerialClaim {
 }
 
 export const serialsName = "meridian-localtargets-serials";
-const attemptsMax = 5;
+/** Conflicts are normal while the content keeps changing, and a failed claim withdraws the view. */
+const attemptsMax = 20;
+/**
+ * After a conflict, a replica must read before it writes, so it always loses to one that writes without a pause. After this many
+ * writes for one zone, a replica therefore pauses for twice as long as the last write took.
+ */
+const consecutiveWritesMax = 3;
+const pauseMsMax = 400;
 
 /**
  * Persists the serials of the `_localtargets.` zones in one ConfigMap, with one entry per zone. All replicas share
@@ -40,6 +48,7 @@ const attemptsMax = 5;
  * adopt it.
  */
 export class SerialStore extends EventEmitter<{ change: [] }> {
+  readonly #clock: Clock;
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
   readonly #namespace: string;
   /** The last version seen, which saves a read before each write. */
@@ -47,11 +56,16 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   #watched: ConfigMap["data"];
   readonly #newest = new Map<string, number>();
   #queue: Promise<unknown> = Promise.resolve();
+  /** The writes since the last pause, by zone. */
+  readonly #consecutiveWrites = new Map<string, number>();
+  /** When a pause after the last write would end, in monotonic milliseconds. */
+  #pauseEndMs = -Infinity;
 
-  constructor(client: Pick<KubeClient, "get" | "create" | "update">, namespace: string) {
+  constructor(clock: Clock, client: Pick<KubeClient, "get" | "create" | "update">, namespace: string) {
     super();
     // One listener per zone.
     this.setMaxListeners(0);
+    this.#clock = clock;
     this.#client = client;
     this.#namespace = namespace;
   }
@@ -89,15 +103,19 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   async #claim(zone: string, claim: SerialClaim): Promise<ClaimedSerial> {
     const key = canonicalName(zone);
     const { signal } = claim;
+    await this.#pauseIfNeeded(key, signal);
     let current = this.#known;
     this.#known = undefined;
     for (let attempt = 1; ; attempt++) {
       const stored = decode(current?.data?.[key]);
       const claimed = chooseSerial(stored, claim.captureContent(), claim);
       try {
-        this.#known = isStored(claimed, stored)
-          ? current
-          : await this.#write(current, { [key]: encode(claimed) }, signal);
+        if (!isStored(claimed, stored)) {
+          const startMs = this.#clock.monotonicMs();
+          current = await this.#write(current, { [key]: encode(claimed) }, signal);
+          this.#countWrite(key, startMs);
+        }
+        this.#known = current;
         this.#recordSerials(this.#known);
         return claimed;
       } catch (error) {
@@ -108,6 +126,19 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
       const ref = { namespace: this.#namespace, name: serialsName };
       current = await absentIfNotFound(this.#client.get(configMapType, ref, { signal }));
     }
+  }
+
+  async #pauseIfNeeded(zone: string, signal: AbortSignal): Promise<void> {
+    const pauseMs = this.#pauseEndMs - this.#clock.monotonicMs();
+    if (pauseMs > 0 && (this.#consecutiveWrites.get(zone) ?? 0) < consecutiveWritesMax) return;
+    this.#consecutiveWrites.clear();
+    if (pauseMs > 0) await this.#clock.sleep(pauseMs, signal);
+  }
+
+  #countWrite(zone: string, startMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#consecutiveWrites.set(zone, (this.#consecutiveWrites.get(zone) ?? 0) + 1);
+    this.#pauseEndMs = nowMs + Math.min(2 * (nowMs - startMs), pauseMsMax);
   }
 
   #write(

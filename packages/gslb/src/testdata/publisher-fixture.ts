@@ -60,7 +60,7 @@ export function createPublisherFixture(
   const publisher = new ZonePublisher(runtime, {
     authority,
     dnsClient: { notify: async () => [] },
-    store: new SerialStore(new FakeObjects().client, "k8gb"),
+    store: new SerialStore(runtime.clock, new FakeObjects().client, "k8gb"),
     peers,
     problems: new RecordProblems(),
     events: { record: (about, { message }) => notes.push(`${about.metadata.name} ${message}`) },
