@@ -122,6 +122,7 @@ export type {
   ZoneTransferRequest as ZoneTransferQuestion,
 } from "./transfer/zone-transfer-client.ts";
 export type { Primary, StartMeter, TransferOutcome } from "./transfer/transfer-exchange.ts";
+export type { TransferKeepAlive } from "./transfer/idle-connections.ts";
 export { SecondaryZone } from "./transfer/secondary-zone.ts";
 export type { NotifySender, SecondaryState, SecondaryZoneOptions } from "./transfer/secondary-zone.ts";
 export { TransferMemory } from "./transfer/transfer-memory.ts";

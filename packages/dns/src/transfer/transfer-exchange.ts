@@ -1,4 +1,4 @@
-import { messageOf, type Clock, type Endpoint, type Runtime, type TcpConnection } from "@meridian/runtime";
+import { formatEndpoint, messageOf, type Clock, type Endpoint, type Runtime } from "@meridian/runtime";
 import { connectStream, type DnsTlsOptions } from "../client/stream-exchanges.ts";
 import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { rcodeToText } from "../message/codes.ts";
@@ -11,6 +11,7 @@ import { wallSeconds } from "../wall-seconds.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { BytePool } from "./byte-pool.ts";
+import { TransferConnection, type IdleConnections, type TransferKeepAlive } from "./idle-connections.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import {
   TransferReader,
@@ -51,6 +52,8 @@ export interface TransferOptions {
   readonly startWhole?: (() => TakeRecord) | undefined;
   readonly startMeter?: StartMeter | undefined;
   readonly onStart?: (() => void) | undefined;
+  readonly keepAlive?: TransferKeepAlive | undefined;
+  readonly idleConnections: IdleConnections;
 }
 
 /** The result of a transfer from one primary. */
@@ -67,7 +70,7 @@ export type TransferOutcome =
   | { readonly kind: "broken"; readonly reason: string; readonly isTooLarge?: true };
 
 /**
- * Transfers a zone from one primary over a dedicated connection. Network failures are returned as outcomes. Rejects
+ * Transfers a zone from one primary. Network failures are returned as outcomes. Rejects
  * with `signal.reason` when aborted.
  *
  * @throws DnsError `BadName` if the zone name is invalid
@@ -93,7 +96,9 @@ async function exchangeOnce(
   transfer: TransferOptions,
   offsetSeconds: number,
 ): Promise<Attempt> {
-  const { primary, from, limits, signal } = transfer;
+  const { primary, from, limits, signal, idleConnections } = transfer;
+  // An idle connection may have been authenticated with other TLS options.
+  const keepAlive = primary.tls === undefined ? transfer.keepAlive : undefined;
   signal?.throwIfAborted();
   const message = composeRequest(transfer, runtime.random.uint32() & 0xffff);
   const signed =
@@ -104,20 +109,30 @@ async function exchangeOnce(
   const abort = (): void => watchdog.stop(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
   try {
-    const connection = await connectStream(runtime, primary, {
-      from,
-      tls: primary.tls,
-      signal: watchdog.signal,
-    });
-    const onStop = (): void => connection.destroy();
+    const idleKey = `${transfer.zone} ${formatEndpoint(primary)}`;
+    const reused = keepAlive && idleConnections.take(idleKey);
+    const connection =
+      reused ??
+      new TransferConnection(
+        await connectStream(runtime, primary, { from, tls: primary.tls, signal: watchdog.signal }),
+      );
+    const onStop = (): void => connection.tcp.destroy();
     watchdog.signal.addEventListener("abort", onStop, { once: true });
+    let attempt: Attempt | undefined;
     try {
       watchdog.signal.throwIfAborted();
-      await connection.write(toFrame(signed?.message ?? message));
-      return await receive(connection, { clock: runtime.clock, transfer, message, signed, watchdog });
+      await connection.tcp.write(toFrame(signed?.message ?? message));
+      attempt = await receive(connection, { clock: runtime.clock, transfer, message, signed, watchdog });
+      // The server may have closed the connection just then, which is no reason to fall back to AXFR.
+      if (reused !== undefined && attempt.kind === "broken" && !watchdog.hasSeenActivity)
+        return { kind: "unreachable", reason: attempt.reason };
+      return attempt;
     } finally {
       watchdog.signal.removeEventListener("abort", onStop);
-      await connection[Symbol.asyncDispose]();
+      const hasRecords = attempt?.kind === "whole" || attempt?.kind === "deltas";
+      const isKept = hasRecords || (attempt?.kind === "current" && keepAlive?.isKeptIfCurrent === true);
+      if (keepAlive !== undefined && isKept) idleConnections.put(idleKey, connection, keepAlive);
+      else await connection.tcp[Symbol.asyncDispose]();
     }
   } catch (error) {
     const reason = watchdog.signal.aborted ? watchdog.signal.reason : error;
@@ -130,7 +145,7 @@ async function exchangeOnce(
 }
 
 async function receive(
-  connection: TcpConnection,
+  connection: TransferConnection,
   context: {
     readonly clock: Clock;
     readonly transfer: TransferOptions;
@@ -152,7 +167,7 @@ async function receive(
   const meter = transfer.startMeter?.();
   let { onStart } = transfer;
   try {
-    for await (const chunk of connection.received) {
+    for await (const chunk of connection) {
       watchdog.recordActivity();
       for (const frame of frames.read(chunk)) {
         if (typeof frame === "string") return broken("a message has an invalid length");
@@ -209,6 +224,7 @@ function composeRequest({ zone, haveSerial }: TransferOptions, id: number): Uint
 const stallMs = 100;
 
 class Watchdog {
+  hasSeenActivity = false;
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #idleMs: number;
@@ -231,6 +247,7 @@ class Watchdog {
   }
 
   recordActivity(): void {
+    this.hasSeenActivity = true;
     this.#lastActivityMs = this.#clock.monotonicMs();
   }
 

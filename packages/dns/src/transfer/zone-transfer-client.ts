@@ -4,6 +4,7 @@ import { dnsErrorText } from "../dns-error.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WorkSlices } from "../zone/work-slices.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
+import { IdleConnections, type TransferKeepAlive } from "./idle-connections.ts";
 import { soaFromRecord } from "./soa-record.ts";
 import {
   exchangeTransfer,
@@ -38,6 +39,12 @@ export interface ZoneTransferRequest {
   /** The local serial. If set, the client requests an IXFR. */
   readonly haveSerial?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /**
+   * If the transfer returns records, its connection is kept for the zone's next request with this option. Behind a load balancer,
+   * that request then reaches a server whose journal has the transferred serial. It is `unreachable` if the server closes
+   * the connection at that moment, and should then be repeated. Ignored with TLS.
+   */
+  readonly keepAlive?: TransferKeepAlive | undefined;
   /** Called when the first valid message of a transfer has arrived. */
   readonly onStart?: (() => void) | undefined;
   /** Limits the transfer while it arrives. Without it, only `recordsMax` and `octetsMax` limit the buffered records. */
@@ -91,10 +98,12 @@ export class ZoneTransferClient {
   readonly #runtime: Runtime;
   readonly #from: string | undefined;
   readonly #limits: TransferOptions["limits"];
+  readonly #idleConnections: IdleConnections;
 
   constructor(runtime: Runtime, options: ZoneTransferClientOptions = {}) {
     this.#runtime = runtime;
     this.#from = options.from;
+    this.#idleConnections = new IdleConnections(runtime.clock);
     this.#limits = {
       recordsMax: options.recordsMax ?? 10_000_000,
       octetsMax: options.octetsMax ?? 2 ** 30,
@@ -111,11 +120,19 @@ export class ZoneTransferClient {
    * @throws DnsError `BadName` if the zone name is invalid
    */
   async fetchZone(question: ZoneTransferRequest): Promise<ZoneTransfer> {
-    const { zone, primaries, haveSerial, signal, onStart, startMeter, onReceived } = question;
+    const { zone, primaries, haveSerial, signal, onStart, startMeter, onReceived, keepAlive } = question;
     let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {
       const server = { address: primary.address, port: primary.port };
-      const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal, onStart, startMeter });
+      const outcome = await this.fetchRecords({
+        zone,
+        primary,
+        haveSerial,
+        signal,
+        onStart,
+        startMeter,
+        keepAlive,
+      });
       const slices = outcome.kind === "whole" || outcome.kind === "deltas" ? await onReceived?.() : undefined;
       signal?.throwIfAborted();
       try {
@@ -168,8 +185,14 @@ export class ZoneTransferClient {
     readonly startWhole?: (() => TakeRecord) | undefined;
     readonly startMeter?: StartMeter | undefined;
     readonly onStart?: (() => void) | undefined;
+    readonly keepAlive?: TransferKeepAlive | undefined;
   }): Promise<TransferOutcome> {
-    const transfer = { ...options, from: this.#from, limits: this.#limits };
+    const transfer = {
+      ...options,
+      from: this.#from,
+      limits: this.#limits,
+      idleConnections: this.#idleConnections,
+    };
     const outcome = await this.#exchange(transfer);
     if (options.haveSerial === undefined || !shouldFallBackToAxfr(outcome)) return outcome;
     return this.#exchange({ ...transfer, haveSerial: undefined });

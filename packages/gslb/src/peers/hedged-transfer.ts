@@ -2,7 +2,7 @@ import type { ZoneTransfer, ZoneTransferRequest } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { ChildAbort } from "../tasks/child-abort.ts";
 
-/** Transfers a zone over a new connection. */
+/** Transfers a zone over a connection that no other attempt uses. */
 export type TransferAttempt = (
   hooks: Pick<ZoneTransferRequest, "onStart"> & { readonly signal: AbortSignal },
 ) => Promise<ZoneTransfer>;
@@ -66,8 +66,8 @@ export async function hedgedTransfer(
   }
 }
 
-/** A muted replica resets connections, a starting one answers SERVFAIL, and one may still have an older key. */
+/** A muted replica resets connections, a starting one answers SERVFAIL or NOTAUTH, and one may still have an older key. */
 function mayAffectOneReplica(transfer: ZoneTransfer): boolean {
-  if (transfer.kind === "refused") return transfer.rcode === "SERVFAIL";
+  if (transfer.kind === "refused") return transfer.rcode === "SERVFAIL" || transfer.rcode === "NOTAUTH";
   return transfer.kind === "unreachable" && transfer.isTooLarge !== true;
 }

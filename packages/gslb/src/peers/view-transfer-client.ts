@@ -3,6 +3,7 @@ import {
   WorkSlices,
   type DnsClient,
   type DnsQueryOptions,
+  type TransferKeepAlive,
   type TsigKey,
   type Verdict,
   type ZoneTransfer,
@@ -71,6 +72,13 @@ const maxOlderSerialChecks = 3;
 const transferStartMs = 100;
 /** A transfer that has arrived gets longer slices after this time. After 6 s, a relayed view would count as outdated. */
 const applyingDueMs = 3_000;
+/**
+ * During a burst of changes, each replica of a peer publishes its own serials, and another replica would answer the next IXFR with
+ * the whole zone. The connection is therefore kept for this long, which includes applying the last transfer.
+ */
+const keepAliveMs = applyingDueMs + 1_000;
+/** That replica gets about as long to publish a newer serial as a full transfer from another would take. */
+const catchUp = { msPerHost: 0.2, msMax: 500, retryMs: 25 };
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -110,6 +118,8 @@ export class ViewTransfer {
   /** Transfers are not repeated until then, because the last repeats all reached an outdated replica. */
   #backoffUntilMs = -Infinity;
   #lastQueryMs = Infinity;
+  /** When the last direct transfer changed the view, in monotonic milliseconds. */
+  #changedAtMs = -Infinity;
 
   constructor(options: ViewTransferOptions) {
     this.#options = options;
@@ -268,8 +278,11 @@ export class ViewTransfer {
     const request = this.#requestFor(serial);
     if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
     if (this.#failure === undefined) {
-      const result = await this.#transferNewer({ origin: this.#name, server, hedgeMs, ...request }, signal);
+      const source = { origin: this.#name, server, hedgeMs, ...request };
+      const result =
+        (await this.#transferFromSameReplica(source, signal)) ?? (await this.#transferNewer(source, signal));
       if (!("failure" in result)) {
+        if (result.change !== undefined) this.#changedAtMs = this.#options.clock.monotonicMs();
         const isPartial = result.change !== undefined && isNewerSerial(serial, this.view.serial ?? serial);
         if (isPartial) this.expectSerial(serial);
         return { ...transferred, ...result, isBehind: result.isBehind || isPartial };
@@ -278,6 +291,27 @@ export class ViewTransfer {
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
+  }
+
+  /** Repeats a transfer over the last one's connection. @returns `undefined` if it has found no change in time */
+  async #transferFromSameReplica(
+    source: TransferSource,
+    signal: AbortSignal,
+  ): Promise<TransferResult | undefined> {
+    const { clock } = this.#options;
+    const { serial, records } = this.view;
+    const startMs = clock.monotonicMs();
+    if (startMs >= this.#changedAtMs + keepAliveMs) return undefined;
+    const waitMs = Math.min(catchUp.msMax, catchUp.msPerHost * records.size);
+    const hedgeMs = Math.max(source.hedgeMs ?? 0, waitMs);
+    while (clock.monotonicMs() + catchUp.retryMs <= startMs + waitMs) {
+      const result = await this.#transferFrom({ ...source, hedgeMs, isKeptIfCurrent: true }, signal);
+      if ("failure" in result || this.view.serial !== serial) return result;
+      await clock.sleep(catchUp.retryMs, signal);
+      // A relayed transfer or the removal of the key has made `source` outdated.
+      if (this.view.serial !== serial) return result;
+    }
+    return undefined;
   }
 
   /** Repeats a transfer that finds no change, because the load balancer may send the next one to a current replica. */
@@ -318,15 +352,17 @@ export class ViewTransfer {
   }
 
   async #transferFrom(
-    { origin, server, fromSerial, hedgeMs }: TransferSource,
+    { origin, server, fromSerial, hedgeMs, isKeptIfCurrent }: TransferSource,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const primaries = [{ ...server, key: this.#key }];
+    // Without hedging, a connection to a replica that has frozen would cost a timeout.
+    const keepAlive = hedgeMs === undefined ? undefined : { idleMs: keepAliveMs, isKeptIfCurrent, signal };
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;
       const { serial } = view;
       using received = this.#memory?.receive();
-      const request = { zone: origin, primaries, signal, haveSerial };
+      const request = { zone: origin, primaries, signal, haveSerial, keepAlive };
       const { transfer, slices } = await this.#fetchWithTimeout(request, { received, hedgeMs });
       if (transfer.kind === "unreachable" && transfer.isTooLarge === true)
         return { failure: transfer.reason, isTooLarge: true };
@@ -453,7 +489,7 @@ export class ViewTransfer {
   }
 }
 
-interface TransferSource {
+interface TransferSource extends Pick<TransferKeepAlive, "isKeptIfCurrent"> {
   /** The zone to transfer: the peer's `_localtargets` zone, or a relay's copy of it. */
   readonly origin: string;
   readonly server: Endpoint;

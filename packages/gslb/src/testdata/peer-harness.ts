@@ -96,7 +96,7 @@ export class PeerReplica {
   }
 
   /** Publishes the hosts' targets atomically. `undefined` removes a host. */
-  publish(targets: ReadonlyMap<string, readonly string[] | undefined>): void {
+  publish(targets: ReadonlyMap<string, readonly string[] | undefined>, serial?: number): void {
     const own = new Map<string, readonly RecordSet[]>();
     const viewRecords = new Map<string, readonly RecordSet[]>();
     for (const [host, addresses] of targets) {
@@ -119,7 +119,7 @@ export class PeerReplica {
       );
     }
     this.#zone.replace(own);
-    this.#view.replace(viewRecords);
+    this.#view.replace(viewRecords, serial === undefined ? {} : { serial });
   }
 
   /** Listens on the given addresses, which must belong to the node. */
