@@ -4,15 +4,11 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
-import { nameLengthMax } from "../names/dns-name.ts";
-import { hostReportLabel, reportedHost } from "../protocol/host-report.ts";
-import { localTargetsName } from "../protocol/local-targets-name.ts";
-import { liveName } from "../protocol/published-host.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { peerAnswer } from "./peer-answer.ts";
 import { pollOrder } from "./poll-order.ts";
 import { PollRound } from "./poll-round.ts";
 import { QueryBatches } from "./query-batches.ts";
+import { queryTargets } from "./query-targets.ts";
 import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
 /** How many hosts `queryNow` queries in parallel. Each takes two queries. */
@@ -21,6 +17,10 @@ const parallelHosts = 64;
 const parallelHostsInAll = 2 * parallelHosts;
 /** Limit on a round's hosts with queries in flight: enough for 10,000 hosts in 30 s at a round-trip time of 500 ms. */
 const maxInFlight = 256;
+/** The window of the moving average of response sizes. */
+const averagedResponses = 16;
+/** A report has about this many characters for each address that it lists. */
+const reportCharsPerAddress = 40;
 
 interface CallOptions {
   /** Called before each host. Returns false to end the call. */
@@ -48,6 +48,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly onServer: (server: Endpoint) => void;
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
+  readonly isDualStack: (host: string) => boolean;
   readonly namespaceOf: (host: string) => string;
   /** Whether the host is still tracked. It can be removed while its query is queued. */
   readonly isTracked: (host: string) => boolean;
@@ -144,7 +145,7 @@ export class HostPoller {
       if (!this.#options.isTracked(host)) return;
       if (!take(host)) {
         isComplete = false;
-        // Discard the remaining hosts, or each would use a turn of the poll that has replaced this one.
+        // Exhaust the iterator, or each remaining host would use a turn of the poll that has replaced this one.
         Array.from(rest);
       } else if (!this.#options.isNeeded()) isComplete = false;
       else if (consecutiveFailures >= maxConsecutiveFailures) {
@@ -313,6 +314,7 @@ export class HostPoller {
 
   #query(host: string, key: TsigKey | undefined): HostQuery {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
+    const { zone, hasReport, isDualStack } = this.#options;
     const order = nextOrder();
     const endpoints = servers();
     const sentAtMs = (this.#lastSentAtMs = clock.monotonicMs());
@@ -330,33 +332,19 @@ export class HostPoller {
       };
       const first = await dnsClient.query(question);
       const isRetried = first.state === "unreachable" && wasResponsive && this.#options.isNeeded();
-      return isRetried ? dnsClient.query(question) : first;
+      const verdict = isRetried ? await dnsClient.query(question) : first;
+      if (verdict.state !== "answered") return verdict;
+      if (type !== "TXT") onServer(verdict.server);
+      this.#averageRecords += (recordCountOf(verdict) - this.#averageRecords) / averagedResponses;
+      return verdict;
     };
-    const { zone, hasReport } = this.#options;
-    const reportName = hasReport(host) ? liveName(hostReportLabel(host), zone) : undefined;
-    const report =
-      reportName === undefined || reportName.length > nameLengthMax
-        ? undefined
-        : query(reportName, "TXT").then(
-            (verdict) => reportIn(verdict, host),
-            () => null,
-          );
-    const queryFamily = async (family: AddressFamily): Promise<boolean> => {
-      const verdict = await query(localTargetsName(host, zone), family);
-      if (verdict.state === "answered") {
-        onServer(verdict.server);
-        this.#averageRecords += (verdict.records.length - this.#averageRecords) / 16;
-      }
-      let answer = peerAnswer(verdict, family);
-      // Targets are applied together with the report, or a peer that is waiting would get traffic for a moment.
-      if (report !== undefined && answer.kind === "answered")
-        answer = { ...answer, reportText: await report };
-      // IPv6 targets wait for the A result, or the peer could be picked while IPv4 clients get no address.
-      if (family === "AAAA" && answer.kind === "answered" && answer.targets.length > 0) await a;
-      onAnswer({ host, family, answer, order, key });
-      return answer.kind === "answered" || (family === "AAAA" && verdict.state === "refused");
-    };
-    const [a, aaaa] = [queryFamily("A"), queryFamily("AAAA")];
+    const { a, aaaa } = queryTargets(host, {
+      zone,
+      query,
+      hasReport: hasReport(host),
+      isDualStack: () => isDualStack(host),
+      onAnswer: (family, answer) => onAnswer({ host, family, answer, order, key }),
+    });
     return {
       order,
       key,
@@ -375,8 +363,7 @@ export class HostPoller {
   }
 }
 
-/** See `PeerAnswer.reportText`. */
-function reportIn(verdict: Verdict, host: string): string | null | undefined {
-  if (verdict.state !== "answered") return null;
-  return verdict.records.find(({ type, data }) => type === "TXT" && reportedHost(data) === host)?.data;
+/** The size of a response in address records. A report counts as the addresses that it lists. */
+function recordCountOf({ records }: Extract<Verdict, { readonly state: "answered" }>): number {
+  return records.reduce((sum, { data }) => sum + Math.ceil(data.length / reportCharsPerAddress), 0);
 }

@@ -247,3 +247,34 @@ test("a polled dual-stack peer never has only its IPv6 targets because an A quer
   await simulation.run({ untilMs: 100_000 });
   assert.deepEqual(seen, ["fresh,unknown", "fresh,fresh", "unreachable,unreachable"]);
 });
+
+for (const isLost of [false, true])
+  test(`a polled dual-stack peer loses its IPv4 targets last if the AAAA response is ${isLost ? "lost" : "late"}`, async () => {
+    const { simulation, peer, session, views } = openSession(["a.x"]);
+    const { query } = peer.client;
+    peer.client.query = async (question) => {
+      const { name, type } = question;
+      const verdict = await query(question);
+      if (type !== "AAAA" || verdict.state !== "answered") return verdict;
+      if (peer.targets.size > 0)
+        return { ...verdict, outcome: "data", records: [{ name, type, ttl: 1, data: "2001:db8::1" }] };
+      return query({ ...question, name: isLost ? "lost" : name });
+    };
+    peer.failingName = "lost";
+    peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
+    session.setServers([server]);
+    await simulation.run({ untilMs: 100 });
+    const seen: string[] = [];
+    views.on("change", () =>
+      seen.push(
+        views
+          .of("a.x")
+          .map(({ state }) => state)
+          .join(),
+      ),
+    );
+    peer.targets.clear();
+    session.handleNotify();
+    await simulation.run({ untilMs: 4_200 });
+    assert.deepEqual(seen, ["fresh,empty", "empty,empty"]);
+  });

@@ -146,6 +146,14 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return this.#hosts.get(host)?.hasReport === true;
   }
 
+  /** Whether the peer's last answers for the host had targets in both families. */
+  isDualStack(host: string, geoTag: string): boolean {
+    const views = this.#hosts.get(host)?.views;
+    return addressFamilies.every(
+      (family) => (views?.get(viewId(geoTag, family))?.view.targets.length ?? 0) > 0,
+    );
+  }
+
   remove(host: string): void {
     const name = canonicalName(host);
     const entry = this.#hosts.get(name);

@@ -66,6 +66,7 @@ export class ViewFetcher {
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
       hasReport: (host) => options.views.hasReport(host),
+      isDualStack: (host) => options.views.isDualStack(host, options.geoTag),
       namespaceOf: (host) => options.views.namespaceOf(host),
       isTracked: (host) => options.views.has(host),
       isNeeded: () => state().fetch.mode !== "transfer",
@@ -157,7 +158,6 @@ export class ViewFetcher {
 
   close(): void {
     this.#notifyThrottle.close();
-    this.#poller.stop();
   }
 
   async #runPollLoop(signal: AbortSignal): Promise<void> {
