@@ -105,7 +105,8 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
    */
   adopt(stored: GraceRecord, isStartup: boolean): void {
     const key = objectKey(stored);
-    if (this.#exists(key) || (stored.deletedAt === undefined && !isStartup)) return;
+    // `#exists` comes last, because it may have to decode the Gslb.
+    if ((stored.deletedAt === undefined && !isStartup) || this.#exists(key)) return;
     const own = this.#records.get(key) ?? stored;
     if (own.uid !== stored.uid) return;
     const deletedAt = Math.min(own.deletedAt ?? Infinity, stored.deletedAt ?? Infinity, this.#clock.now());

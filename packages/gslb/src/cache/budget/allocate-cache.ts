@@ -118,7 +118,9 @@ export function byPrecedence(a: CacheDemand, b: CacheDemand, used: ReadonlySet<s
 }
 
 /** Negative for a used object. */
-function rankOf({ served, usedAs, bytes, since }: CacheDemand, used: ReadonlySet<string>): number {
+function rankOf({ served, usedAs, bytes, since, isDeleted }: CacheDemand, used: ReadonlySet<string>): number {
+  // A deleted Gslb that serves nothing must not displace an existing object.
+  if (isDeleted === true && served === undefined) return Number.MAX_SAFE_INTEGER;
   return served !== undefined || used.has(usedAs) ? bytes - Number.MAX_SAFE_INTEGER : since;
 }
 

@@ -167,7 +167,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
           tracked,
           deletedDemandOf(
             deletedGslb({ ...record, deletedAt: record.deletedAt }),
-            gslbs.servedHostCount(key) ?? record.hosts.length,
+            gslbs.servedHostCount(key),
           ),
         );
       // There is nothing to list again.

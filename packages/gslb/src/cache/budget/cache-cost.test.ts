@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cacheDemandOf } from "./cache-cost.ts";
+import { deletedGslb } from "../grace-record.ts";
+import { cacheDemandOf, deletedDemandOf } from "./cache-cost.ts";
 
 const bytesOf = (kind: string, fields: object) =>
   cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), { kind, peerCount: 0 })
@@ -31,4 +32,18 @@ test("a numeric key counts as eight more values, unlike other digits", () => {
       peerCount: 0,
     }).bytes;
   assert.deepEqual(['{"34":""}', '{"v4":"34"}', '{"a":"12:00"}'].map(ofJson), [744, 616, 616]);
+});
+
+test("a deleted Gslb has credit only for the hosts that it serves", () => {
+  const identity = { namespace: "demo", name: "app", uid: "1", createdAt: "" };
+  const gslb = deletedGslb({
+    ...identity,
+    annotations: {},
+    spec: {},
+    hosts: names(1_000),
+    graceSeconds: 60,
+    deletedAt: 0,
+  });
+  const creditOf = (hosts: number | undefined) => deletedDemandOf(gslb, hosts).served?.creditBytes ?? 0;
+  assert.deepEqual([1, 0, undefined].map(creditOf), [18_000, 0, 0]);
 });

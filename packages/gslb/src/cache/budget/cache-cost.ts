@@ -44,22 +44,18 @@ export function cacheDemandOf(
 /**
  * Estimates the memory of a deleted Gslb in its grace period.
  *
- * @param servedHosts how many of its hosts it still serves. The record budget counts only those.
+ * @param servedHosts how many of its hosts it still serves. The record budget counts only those. `undefined` if the period was
+ *   ended early, so that only its record is kept.
  */
-export function deletedDemandOf(gslb: Gslb, servedHosts: number): CacheDemand {
+export function deletedDemandOf(gslb: Gslb, servedHosts: number | undefined): CacheDemand {
   const json = Buffer.from(JSON.stringify(gslb));
   const demand = { ...cacheDemandOf(gslb, json, { kind: "Gslb", peerCount: 0 }), isDeleted: true };
   const { served, bytes } = demand;
   if (served === undefined) return demand;
-  // It counts as the newest object, so that it never displaces an existing one in its namespace.
-  if (servedHosts === 0)
-    return {
-      ...demand,
-      served: undefined,
-      usedAs: "",
-      since: Number.MAX_SAFE_INTEGER,
-      bytes: bytes + idleGslbBytes,
-    };
+  // The record has the priority of a served Gslb, because a replica that missed it would keep serving the hosts.
+  if (servedHosts === undefined)
+    return { ...demand, served: { uses: [], heldBytes: 0, creditBytes: 0 }, bytes: entryBytes + json.length };
+  if (servedHosts === 0) return { ...demand, served: undefined, bytes: bytes + idleGslbBytes };
   // A terminating or omitted Gslb still has a demand of its own, and its hosts must not count twice.
   return {
     ...demand,
