@@ -82,7 +82,7 @@ function decideWithStandings(
   shared: SharedValues,
 ): HostDecision {
   const { host, policy, now } = facts;
-  const seen = membersOf(candidatesOf(input), input);
+  const seen = membersOf(candidatesOf(input), input, shared);
   const views = withoutDropped(input.peers, seen);
   const agreed = { ...input, peers: views };
   const deferralsOf = (members: readonly Member[]): readonly Deferral[] => [
@@ -90,7 +90,7 @@ function decideWithStandings(
     ...failbackDeferrals(members, facts),
   ];
 
-  const before = withStandings(membersOf(candidatesOf(agreed), agreed), facts);
+  const before = withStandings(membersOf(candidatesOf(agreed), agreed, shared), facts);
   // A gradual drain counts only once it is complete. Otherwise its first step would end a wait, and move all traffic.
   const complete = deferralsOf(before).filter(({ share }) => share === undefined);
   const preliminary = sharedDecision({ ...agreed, deferrals: complete }, shared);

@@ -44,6 +44,7 @@ export interface HostReport extends PublishedStanding {
 }
 
 const labelPrefix = "host-";
+const hostPattern = /^"host=([^"\\]+)"/;
 
 /** Whether clusters publish a `HostReport` for a host with this policy. */
 export function hasHostReport(policy: PublishedPolicy | undefined): boolean {
@@ -94,7 +95,12 @@ export function hostReportText(host: string, report: HostReport): string {
 
 /** The host that a report is about. */
 export function reportedHost(text: string): string | undefined {
-  return /^"host=([^"\\]+)"/.exec(text)?.[1];
+  return hostPattern.exec(text)?.[1];
+}
+
+/** A report without its `host=` string. The rest is usually the same for all hosts of a Gslb. */
+export function withoutReportedHost(text: string): string {
+  return text.replace(hostPattern, "");
 }
 
 /** The inverse of `hostReportText`. Unknown keys and malformed values are ignored. */

@@ -10,5 +10,6 @@ export function stringsOf(data: string): readonly string[] {
 
 /** The values of all `key=value` strings with this key. */
 export function valuesOf(strings: readonly string[], key: string): readonly string[] {
-  return strings.flatMap((text) => (text.startsWith(`${key}=`) ? [text.slice(key.length + 1)] : []));
+  const prefix = `${key}=`;
+  return strings.filter((text) => text.startsWith(prefix)).map((text) => text.slice(prefix.length));
 }

@@ -66,7 +66,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   readonly #writer: Controller;
   readonly #shards = new Map<string, Shard>();
   /** The hosts of a Gslb are planned in a row and mostly have equal entries, which can then share their memory. */
-  #lastSet: string | undefined;
+  #lastEncoded = "";
   #lastParsed: { readonly kind: Kind; readonly text: string; readonly value: unknown } | undefined;
   #isLoaded = false;
 
@@ -124,13 +124,11 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   /** Sets an entry, or deletes it if the value is `undefined`. */
   set<K extends Kind>(kind: K, name: string, value: StoredKinds[K] | undefined): void {
     const key = `${kind}/${name}`;
-    const text = value && JSON.stringify(value);
+    const text = value && this.#encode(value);
     if (text === this.#shards.get(shardName(key))?.entries.get(key)) return;
     const shard = this.#shard(shardName(key));
     const { unsavedSinceMs } = shard;
-    // Reuse the previous string if it is equal.
-    if (text !== this.#lastSet) this.#lastSet = text;
-    setEntry(shard, key, this.#lastSet);
+    setEntry(shard, key, text);
     if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
     this.#writer.enqueue(shardName(key));
   }
@@ -160,6 +158,13 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
         this.#emitAdopt(key);
       }
     }
+  }
+
+  /** Returns the previous string if it is equal. */
+  #encode(value: unknown): string {
+    const text = JSON.stringify(value);
+    if (text !== this.#lastEncoded) this.#lastEncoded = text;
+    return this.#lastEncoded;
   }
 
   #parse<K extends Kind>(kind: K, text: string): unknown {
@@ -195,9 +200,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
         problem: content,
       });
     const before = shard.stored;
-    shard.stored = new Map(
-      Object.entries(content.entries).map(([key, value]) => [key, JSON.stringify(value)]),
-    );
+    shard.stored = new Map(Object.entries(content.entries).map(([key, value]) => [key, this.#encode(value)]));
     shard.isFull = content.isFull === true;
     for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
       if (before.get(key) === shard.stored.get(key)) continue;

@@ -23,6 +23,7 @@ import { peerHasGslb, outageReportAt } from "../peer-view.ts";
 import { answersAgree } from "./answers-agree.ts";
 import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { diverted } from "./diverted.ts";
+import { geoReady } from "./geo-ready.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
@@ -45,14 +46,17 @@ export interface ConditionFacts {
 export function* gslbConditions(facts: ConditionFacts): Steps<readonly ConditionOutcome[]> {
   const outcomes: ConditionOutcome[] = [];
   for (const condition of conditions) {
-    const found = condition(facts);
+    const result = condition(facts);
+    const found = result !== undefined && Symbol.iterator in result ? yield* result : result;
     if (found !== undefined) outcomes.push(found);
     yield;
   }
   return outcomes;
 }
 
-const conditions: readonly ((facts: ConditionFacts) => ConditionOutcome | undefined)[] = [
+const conditions: readonly ((
+  facts: ConditionFacts,
+) => ConditionOutcome | undefined | Steps<ConditionOutcome | undefined>)[] = [
   accepted,
   resolvedRefs,
   programmed,
@@ -60,7 +64,7 @@ const conditions: readonly ((facts: ConditionFacts) => ConditionOutcome | undefi
   ({ hosts }) => healthChecksPassing(hosts),
   peersReachable,
   peersHaveGslb,
-  geoReady,
+  ({ policy, hosts, snapshot }) => geoReady(policy, hosts, snapshot),
   strategyEffective,
   ({ policy, policyDifference, hosts, snapshot }) =>
     policy.policy && policiesAgree(policyDifference, hosts, snapshot),
@@ -293,30 +297,6 @@ function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | 
     .map((tag) => `${tag} has no Gslb for ${missing.get(tag)!.join(", ")}`);
   const message = `${parts.join("; ")}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
-}
-
-function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): ConditionOutcome | undefined {
-  if (geo === undefined || policy.policy?.strategy.type !== "geoip") return undefined;
-  if (geo.problem !== undefined) return outcome("GeoReady", "False", geo.problem);
-  if (geo.isEmpty)
-    return outcome("GeoReady", "False", {
-      reason: "NoGeoData",
-      message:
-        "no GeoIP database or geo map is loaded, so answers contain all targets; " +
-        "set MERIDIAN_GEOIP_DATABASE, or add geo.yaml to the ConfigMap named by MERIDIAN_GEOIP_CONFIG_MAP",
-    });
-  const targets = hosts.flatMap(({ exposed, views }) => [
-    ...exposed.A,
-    ...exposed.AAAA,
-    ...views.flatMap((view) => view.targets),
-  ]);
-  const unlocated = [...new Set(targets)].filter((address) => geo.isLocated?.(address) === false).sort();
-  if (unlocated.length > 0)
-    return outcome("GeoReady", "False", {
-      reason: "TargetsNotLocated",
-      message: `no location is known for ${unlocated.join(", ")}, so no client is matched to these targets; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
-    });
-  return satisfied("GeoReady", "answers depend on the client's location");
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {

@@ -1,8 +1,9 @@
 import { rankOf } from "../../policy/strategy-table.ts";
-import { parseHostReport, type HostReport } from "../../protocol/host-report.ts";
+import { parseHostReport, withoutReportedHost, type HostReport } from "../../protocol/host-report.ts";
 import type { Candidate } from "../candidates.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { DecideInput } from "../decision.ts";
+import type { SharedValues } from "../shared-values.ts";
 import type { PeerStanding } from "./standing.ts";
 
 /** One cluster of the fleet, this one included, as a decision about a host sees it. */
@@ -26,6 +27,7 @@ export interface Member {
 export function membersOf(
   candidates: readonly Candidate[],
   { self, strategy, local, peers }: DecideInput,
+  shared: SharedValues,
 ): readonly Member[] {
   return candidates.map(({ geoTag, serves }) => {
     const own = peers.filter((view) => view.geoTag === geoTag);
@@ -38,7 +40,10 @@ export function membersOf(
         geoTag === self ? [...local.targets.A, ...local.targets.AAAA] : own.flatMap((view) => view.targets),
       contact: geoTag === self ? "self" : contactIn(own),
       views: own,
-      report: text === undefined ? undefined : parseHostReport(text),
+      report:
+        text === undefined
+          ? undefined
+          : shared.computed("report", [withoutReportedHost(text)], () => parseHostReport(text)),
       standing: {},
     };
   });
