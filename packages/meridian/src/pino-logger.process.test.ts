@@ -12,10 +12,8 @@ for (const [when, ending] of [
     `a full pipe does not block the logger, and the lines follow in order ${when}`,
     { timeout: 60_000 },
     async (t) => {
-      // Opening process.stderr makes the pipe non-blocking, as it is in the operator.
       const script = `
       import { pinoLogger } from ${JSON.stringify(new URL("./pino-logger.js", import.meta.url))};
-      process.stderr;
       const log = pinoLogger({ format: "json", level: "info" });
       for (let index = 0; index < 500; index++) log.info("é".repeat(500), { index });
       console.log("logged");

@@ -65,6 +65,8 @@ function errorFields(error: unknown): unknown {
 
 /** Ignores write errors, so that an unwritable log does not stop the server. */
 function standardOutput(fd: 1 | 2): DestinationStream {
+  // Opening Node's own stream makes a pipe non-blocking.
+  void (fd === 1 ? process.stdout : process.stderr);
   let retry: NodeJS.Timeout | undefined;
   let exitDeadlineMs: number | undefined;
   const flush = (): void => {
