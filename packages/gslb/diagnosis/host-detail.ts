@@ -55,11 +55,10 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   const common = { host, ...hostHeadline(subject, explanations), clusters };
   if (row === undefined) {
     const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
-    const removedAt = Math.max(
-      ...facts.map(
-        ({ history }) => (typeof history === "object" ? removalsSince(history, 0).get(host) : 0) ?? 0,
-      ),
+    const removals = facts.flatMap(({ history }) =>
+      typeof history === "object" ? [...removalsSince(history, 0)] : [],
     );
+    const removedAt = Math.max(0, ...removals.flatMap(([name, at]) => (name === host ? at : [])));
     const reason = commonProblem(clusters) ?? common.reason;
     const removal = removedAt > 0 ? `; it was removed at ${formatTime(removedAt)}` : "";
     const isGone =

@@ -12,9 +12,9 @@ import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import {
-  hostsOfMove,
   packHosts,
   removalAlertMs,
+  removalsSince,
   unpackHosts,
   type StoredHistory,
 } from "../state/stored-history.ts";
@@ -100,12 +100,9 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   get removed(): readonly (readonly [host: string, at: number])[] {
     const since = this.#clock.now() - removalAlertMs;
     const removed = new Map<string, number>();
-    for (const { at, moves } of this.#log.entriesWith("HostRemoved").toReversed()) {
-      if (at <= since) break;
-      for (const host of moves.flatMap(hostsOfMove).reverse()) {
-        if (!this.#hosts.has(host) && !removed.has(host)) removed.set(host, at);
-        if (removed.size === removedHostsMax) return [...removed];
-      }
+    for (const [host, at] of removalsSince(this.#log.entriesWith("HostRemoved"), since)) {
+      if (!this.#hosts.has(host) && !removed.has(host)) removed.set(host, at);
+      if (removed.size === removedHostsMax) break;
     }
     return [...removed];
   }

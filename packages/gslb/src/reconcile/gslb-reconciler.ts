@@ -297,7 +297,7 @@ export class GslbReconciler {
     const readCount = resolved.reads.size;
     const state = {
       reference,
-      claims: claims,
+      claims,
       stored: this.#currentRecords(gslb),
       previousExposed: plans.get(key)?.exposed,
       endpointRefusal: writer.rejection(key),

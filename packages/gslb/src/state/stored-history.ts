@@ -164,10 +164,12 @@ export function hostsOfMove({ hosts, packed }: StoredMove): readonly string[] {
   return unpackHosts(packed) ?? hosts;
 }
 
-/** The hosts that were removed after a time, with the time of each one's last removal. */
-export function removalsSince(entries: readonly StoredEntry[], since: number): ReadonlyMap<string, number> {
-  const removals = entries.filter(({ cause, at }) => cause === "HostRemoved" && at > since);
-  return new Map(
-    removals.flatMap(({ at, moves }) => moves.flatMap(hostsOfMove).map((host) => [host, at] as const)),
-  );
+/** The removals of hosts after a time, newest first. */
+export function* removalsSince(
+  entries: readonly StoredEntry[],
+  since: number,
+): Iterable<readonly [host: string, at: number]> {
+  for (const { cause, at, moves } of entries.toReversed())
+    if (cause === "HostRemoved" && at > since)
+      for (const host of moves.flatMap(hostsOfMove).reverse()) yield [host, at];
 }
