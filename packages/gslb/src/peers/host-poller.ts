@@ -2,7 +2,7 @@ import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
-import type { PeerAnswer } from "../decide/peer-view.ts";
+import type { PeerAnswer, PeerView } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { pollOrder } from "./poll-order.ts";
@@ -48,7 +48,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly onServer: (server: Endpoint) => void;
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
-  readonly isDualStack: (host: string) => boolean;
+  readonly viewOf: (host: string, family: AddressFamily) => PeerView | undefined;
   readonly namespaceOf: (host: string) => string;
   /** Whether the host is still tracked. It can be removed while its query is queued. */
   readonly isTracked: (host: string) => boolean;
@@ -314,7 +314,7 @@ export class HostPoller {
 
   #query(host: string, key: TsigKey | undefined): HostQuery {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
-    const { zone, hasReport, isDualStack } = this.#options;
+    const { zone, hasReport, viewOf } = this.#options;
     const order = nextOrder();
     const endpoints = servers();
     const sentAtMs = (this.#lastSentAtMs = clock.monotonicMs());
@@ -342,7 +342,7 @@ export class HostPoller {
       zone,
       query,
       hasReport: hasReport(host),
-      isDualStack: () => isDualStack(host),
+      viewOf: (family) => viewOf(host, family),
       onAnswer: (family, answer) => onAnswer({ host, family, answer, order, key }),
     });
     return {

@@ -249,32 +249,31 @@ test("a polled dual-stack peer never has only its IPv6 targets because an A quer
 });
 
 for (const isLost of [false, true])
-  test(`a polled dual-stack peer loses its IPv4 targets last if the AAAA response is ${isLost ? "lost" : "late"}`, async () => {
+  test(`a polled peer's families go and return together if an AAAA response is ${isLost ? "lost" : "late"}`, async () => {
     const { simulation, peer, session, views } = openSession(["a.x"]);
     const { query } = peer.client;
     peer.client.query = async (question) => {
       const { name, type } = question;
       const verdict = await query(question);
       if (type !== "AAAA" || verdict.state !== "answered") return verdict;
-      if (peer.targets.size > 0)
-        return { ...verdict, outcome: "data", records: [{ name, type, ttl: 1, data: "2001:db8::1" }] };
-      return query({ ...question, name: isLost ? "lost" : name });
+      const late = await query({ ...question, name: isLost && peer.targets.size === 0 ? "lost" : name });
+      if (peer.targets.size === 0) return late;
+      return { ...verdict, outcome: "data", records: [{ name, type, ttl: 1, data: "2001:db8::1" }] };
     };
     peer.failingName = "lost";
     peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
     session.setServers([server]);
     await simulation.run({ untilMs: 100 });
-    const seen: string[] = [];
-    views.on("change", () =>
-      seen.push(
-        views
-          .of("a.x")
-          .map(({ state }) => state)
-          .join(),
-      ),
-    );
+    const seen = new Set<string>();
+    const states = () => views.of("a.x").map(({ state }) => state);
+    // A reconcile runs in the next microtask at the earliest.
+    views.on("change", () => queueMicrotask(() => seen.add(states().join())));
     peer.targets.clear();
     session.handleNotify();
     await simulation.run({ untilMs: 4_200 });
-    assert.deepEqual(seen, ["fresh,empty", "empty,empty"]);
+    peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
+    peer.serial += 1;
+    session.handleNotify();
+    await simulation.run({ untilMs: 4_300 });
+    assert.deepEqual([...seen], ["empty,empty", "fresh,fresh"]);
   });

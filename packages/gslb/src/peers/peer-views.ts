@@ -146,12 +146,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return this.#hosts.get(host)?.hasReport === true;
   }
 
-  /** Whether the peer's last answers for the host had targets in both families. */
-  isDualStack(host: string, geoTag: string): boolean {
-    const views = this.#hosts.get(host)?.views;
-    return addressFamilies.every(
-      (family) => (views?.get(viewId(geoTag, family))?.view.targets.length ?? 0) > 0,
-    );
+  /** One view, without the corrected timestamps of `of`. */
+  lastRecorded({ host, family, geoTag }: Omit<ViewKey, "zone">): PeerView | undefined {
+    return this.#hosts.get(host)?.views.get(viewId(geoTag, family))?.view;
   }
 
   remove(host: string): void {

@@ -1,5 +1,5 @@
 import type { Verdict } from "@meridian/dns";
-import type { PeerAnswer } from "../decide/peer-view.ts";
+import type { PeerAnswer, PeerView } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { nameLengthMax } from "../names/dns-name.ts";
 import { hostReportLabel, reportedHost } from "../protocol/host-report.ts";
@@ -12,14 +12,14 @@ interface TargetsQuery {
   readonly query: (name: string, type: AddressFamily | "TXT") => Promise<Verdict>;
   /** Whether to query the host's report too. */
   readonly hasReport: boolean;
-  /** Whether the last answers had targets in both families. */
-  readonly isDualStack: () => boolean;
+  /** The result of earlier queries. */
+  readonly viewOf: (family: AddressFamily) => PeerView | undefined;
   readonly onAnswer: (family: AddressFamily, answer: PeerAnswer) => void;
 }
 
 /**
- * Queries a peer's targets for one host. A dual-stack peer gains its IPv4 targets first and loses them last. With only its IPv6
- * targets it would still be picked, and IPv4 clients would get an empty answer.
+ * Queries a peer's targets for one host. When the host is withdrawn or returns, both families are applied together. With targets
+ * in only one family the peer would be picked, and clients of the other would get an empty answer.
  *
  * @returns whether each query was answered
  */
@@ -27,7 +27,7 @@ export function queryTargets(
   host: string,
   options: TargetsQuery,
 ): Readonly<Record<"a" | "aaaa", Promise<boolean>>> {
-  const { zone, query, hasReport, isDualStack, onAnswer } = options;
+  const { zone, query, hasReport, viewOf, onAnswer } = options;
   const report = hasReport ? queryReport(host, options) : undefined;
   const queryFamily = async (family: AddressFamily): Promise<{ verdict: Verdict; answer: PeerAnswer }> => {
     const verdict = await query(localTargetsName(host, zone), family);
@@ -37,21 +37,27 @@ export function queryTargets(
     return { verdict, answer: { ...answer, reportText: await report } };
   };
   const [ipv4, ipv6] = [queryFamily("A"), queryFamily("AAAA")];
-  const isWithdrawal = (answer: PeerAnswer): boolean =>
-    answer.kind === "answered" && !hasTargets(answer) && isDualStack();
-  const a: Promise<boolean> = ipv4.then(async ({ answer }) => {
-    if (isWithdrawal(answer) && !hasTargets((await ipv6).answer)) await aaaa;
-    onAnswer("A", answer);
-    return answer.kind === "answered";
+  const first = ipv4.then(({ answer }) => {
+    const isDeferred = answer.kind === "answered" && mayChangeBothFamilies(hasTargets(answer), viewOf);
+    if (!isDeferred) onAnswer("A", answer);
+    return { answer, isDeferred };
   });
-  const aaaa = ipv6.then(async ({ verdict, answer }) => {
-    if (hasTargets(answer)) await a;
+  const both = Promise.all([first, ipv6]).then(([a, aaaa]) => {
+    if (a.isDeferred) onAnswer("A", a.answer);
     // After a failure, a split-brain threshold would retain the IPv6 targets of a withdrawn host.
-    const ipv4Answer = answer.kind === "failed" ? (await ipv4).answer : undefined;
-    onAnswer("AAAA", ipv4Answer !== undefined && isWithdrawal(ipv4Answer) ? ipv4Answer : answer);
-    return answer.kind === "answered" || verdict.state === "refused";
+    const isWithdrawn = a.isDeferred && !hasTargets(a.answer) && aaaa.answer.kind === "failed";
+    onAnswer("AAAA", isWithdrawn ? a.answer : aaaa.answer);
+    return aaaa.answer.kind === "answered" || aaaa.verdict.state === "refused";
   });
-  return { a, aaaa };
+  return { a: first.then(({ answer }) => answer.kind === "answered"), aaaa: both };
+}
+
+/** Whether a host is being withdrawn or is returning, and may have IPv6 targets. It is false for a peer that never answers AAAA. */
+function mayChangeBothFamilies(hasIpv4: boolean, viewOf: TargetsQuery["viewOf"]): boolean {
+  const [ipv4, ipv6] = [viewOf("A"), viewOf("AAAA")];
+  if (ipv4 === undefined || ipv6 === undefined) return false;
+  if (!hasIpv4) return ipv4.targets.length > 0 && ipv6.targets.length > 0;
+  return ipv4.state !== "fresh" && (ipv6.state === "empty" || ipv6.targets.length > 0);
 }
 
 function hasTargets(answer: PeerAnswer): boolean {

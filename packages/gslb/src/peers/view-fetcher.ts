@@ -66,7 +66,7 @@ export class ViewFetcher {
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
       hasReport: (host) => options.views.hasReport(host),
-      isDualStack: (host) => options.views.isDualStack(host, options.geoTag),
+      viewOf: (host, family) => options.views.lastRecorded({ host, family, geoTag: options.geoTag }),
       namespaceOf: (host) => options.views.namespaceOf(host),
       isTracked: (host) => options.views.has(host),
       isNeeded: () => state().fetch.mode !== "transfer",

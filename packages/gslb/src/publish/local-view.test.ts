@@ -327,11 +327,14 @@ test("two replicas both keep publishing while the content changes faster than se
   const { clock } = simulation.node({ name: "api", addresses: ["10.0.0.9"] }).runtime;
   const server = new FakeObjects();
   const { get, update } = server.client;
-  const delayed = <T>(request: () => Promise<T>) =>
-    clock
-      .sleep(10)
-      .then(request)
-      .finally(() => clock.sleep(10));
+  const delayed = async <T>(request: () => Promise<T>) => {
+    await clock.sleep(10);
+    try {
+      return await request();
+    } finally {
+      await clock.sleep(10);
+    }
+  };
   server.client.get = (type, ref) => delayed(() => get(type, ref));
   server.client.update = (type, object) => delayed(() => update(type, object));
   const replicas = [open(server, simulation, "10.0.0.1"), open(server, simulation, "10.0.0.2")];
