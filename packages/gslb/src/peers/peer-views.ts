@@ -146,7 +146,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return this.#hosts.get(host)?.hasReport === true;
   }
 
-  /** One view, without the corrected timestamps of `of`. */
+  /** Returns one view as it was recorded. Its timestamps are not corrected for confirmations or clock jumps. */
   lastRecorded({ host, family, geoTag }: Omit<ViewKey, "zone">): PeerView | undefined {
     return this.#hosts.get(host)?.views.get(viewId(geoTag, family))?.view;
   }

@@ -37,19 +37,19 @@ export function queryTargets(
     return { verdict, answer: { ...answer, reportText: await report } };
   };
   const [ipv4, ipv6] = [queryFamily("A"), queryFamily("AAAA")];
-  const first = ipv4.then(({ answer }) => {
+  const aResult = ipv4.then(({ answer }) => {
     const isDeferred = answer.kind === "answered" && mayChangeBothFamilies(hasTargets(answer), viewOf);
     if (!isDeferred) onAnswer("A", answer);
     return { answer, isDeferred };
   });
-  const both = Promise.all([first, ipv6]).then(([a, aaaa]) => {
+  const isAaaaAnswered = Promise.all([aResult, ipv6]).then(([a, aaaa]) => {
     if (a.isDeferred) onAnswer("A", a.answer);
     // After a failure, a split-brain threshold would retain the IPv6 targets of a withdrawn host.
     const isWithdrawn = a.isDeferred && !hasTargets(a.answer) && aaaa.answer.kind === "failed";
     onAnswer("AAAA", isWithdrawn ? a.answer : aaaa.answer);
     return aaaa.answer.kind === "answered" || aaaa.verdict.state === "refused";
   });
-  return { a: first.then(({ answer }) => answer.kind === "answered"), aaaa: both };
+  return { a: aResult.then(({ answer }) => answer.kind === "answered"), aaaa: isAaaaAnswered };
 }
 
 /** Whether a host is being withdrawn or is returning, and may have IPv6 targets. It is false for a peer that never answers AAAA. */

@@ -77,7 +77,7 @@ const applyingDueMs = 3_000;
  * the whole zone. The connection is therefore kept for this long, which includes applying the last transfer.
  */
 const keepAliveMs = applyingDueMs + 1_000;
-/** That replica gets about as long to publish a newer serial as a full transfer from another would take. */
+/** How long to wait for the connected replica to publish a newer serial: about as long as a full transfer would take. */
 const catchUp = { msPerHost: 0.2, msMax: 500, retryMs: 25 };
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
