@@ -10,7 +10,7 @@ import {
   type PeerSessionInput,
   type PeerSessionStep,
 } from "./peer-session-state.ts";
-import type { ViewCheck } from "./view-transfer-client.ts";
+import type { ViewCheck } from "./view-check.ts";
 
 const first = { address: "10.0.0.1", port: 53 };
 const second = { address: "10.0.0.2", port: 53 };

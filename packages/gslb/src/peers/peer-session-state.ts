@@ -2,7 +2,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { HostAnswer } from "./host-poller.ts";
 import { reachabilityStep, unknownReachability, type Reachability } from "./reachability.ts";
 import type { ViewChange } from "./transferred-view.ts";
-import type { ViewCheck } from "./view-transfer-client.ts";
+import type { ViewCheck } from "./view-check.ts";
 
 /**
  * How a session fetches the peer's view.

@@ -2,7 +2,8 @@ import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import { orderedServers, relayOf } from "./peer-session-state.ts";
 import { isReachable } from "./reachability.ts";
 import type { SessionContext } from "./session-context.ts";
-import type { SerialQuery, ViewCheck } from "./view-transfer-client.ts";
+import type { ViewCheck } from "./view-check.ts";
+import type { SerialQuery } from "./view-transfer-client.ts";
 
 const notAuthenticated: ViewCheck = {
   kind: "unreachable",

@@ -3,9 +3,7 @@ import {
   WorkSlices,
   type DnsClient,
   type DnsQueryOptions,
-  type TransferKeepAlive,
   type TsigKey,
-  type Verdict,
   type ZoneTransfer,
   type ZoneTransferClient,
   type ZoneTransferRequest,
@@ -16,11 +14,20 @@ import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { hedgedTransfer, maxAttempts, type TransferAttempt } from "./hedged-transfer.ts";
+import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
-import { TransferredView, type ViewChange } from "./transferred-view.ts";
+import { TransferRetries, type ConnectionOptions, type TransferResult } from "./transfer-retries.ts";
+import { TransferredView } from "./transferred-view.ts";
+import {
+  authenticationIn,
+  classifyResponses,
+  isSigned,
+  isWithoutView,
+  type SerialResponses,
+  type ViewCheck,
+} from "./view-check.ts";
 
 export interface ViewTransferOptions extends PeerTimeouts {
   readonly zone: string;
@@ -36,27 +43,6 @@ export interface ViewTransferOptions extends PeerTimeouts {
   readonly onFailureChange: (failure: string | undefined) => void;
 }
 
-export type ViewCheck =
-  /** The peer authenticated with TSIG and the transferred view is usable. */
-  | {
-      readonly kind: "transferred";
-      readonly change: ViewChange | undefined;
-      readonly verdict: string;
-      readonly server: Endpoint;
-      /** The transfer reached a replica that does not have the reported serial yet. */
-      readonly isBehind: boolean;
-    }
-  /** The peer responded, but must be polled per host. */
-  | {
-      readonly kind: "not transferable";
-      /** The serial of the peer's view, if it reported one. Trustworthy only if `isAuthenticated`. */
-      readonly serial: number | undefined;
-      /** The peer authenticated with TSIG, so per-host queries can be signed. */
-      readonly isAuthenticated: boolean;
-      readonly server: Endpoint | undefined;
-    }
-  | { readonly kind: "unreachable"; readonly verdict: string };
-
 /** The servers to send the SOA query to, in order of preference. */
 export interface SerialQuery {
   readonly servers: readonly Endpoint[];
@@ -68,17 +54,8 @@ export interface SerialQuery {
  * reset its serial. Before that, the older serial is attributed to a lagging replica.
  */
 const maxOlderSerialChecks = 3;
-/** The time that a server gets to start a transfer, besides the round trips. */
-const transferStartMs = 100;
 /** A transfer that has arrived gets longer slices after this time. After 6 s, a relayed view would count as outdated. */
 const applyingDueMs = 3_000;
-/**
- * During a burst of changes, each replica of a peer publishes its own serials, and another replica would answer the next IXFR with
- * the whole zone. The connection is therefore kept for this long, which includes applying the last transfer.
- */
-const keepAliveMs = applyingDueMs + 1_000;
-/** How long to wait for the connected replica to publish a newer serial: about as long as a full transfer would take. */
-const catchUp = { msPerHost: 0.2, msMax: 500, retryMs: 25 };
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -115,16 +92,13 @@ export class ViewTransfer {
   #relayedOversized: Oversized | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
-  /** Transfers are not repeated until then, because the last repeats all reached an outdated replica. */
-  #backoffUntilMs = -Infinity;
-  #lastQueryMs = Infinity;
-  /** When the last direct transfer changed the view, in monotonic milliseconds. */
-  #changedAtMs = -Infinity;
+  readonly #retries: TransferRetries;
 
   constructor(options: ViewTransferOptions) {
     this.#options = options;
     this.#name = localTargetsZone(options.zone);
     this.view = new TransferredView(options.zone);
+    this.#retries = new TransferRetries(options.clock, options.periodMs, () => this.view);
     this.#memory = options.openMemory?.(() => this.view);
   }
 
@@ -189,8 +163,8 @@ export class ViewTransfer {
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
-      const hedgeMs = this.#hedgeDelayMs(this.#options.clock.monotonicMs() - sentAtMs);
-      return this.#syncTo(serial, { server: verdict.signed.server, hedgeMs }, query);
+      this.#retries.recordQuery(this.#options.clock.monotonicMs() - sentAtMs);
+      return this.#syncTo(serial, verdict.signed.server, query);
     }
     // Any signed response authenticates the peer, whatever its rcode. After a timeout it must authenticate again.
     this.#isAuthenticated = isSigned(verdict);
@@ -251,21 +225,7 @@ export class ViewTransfer {
     return result;
   }
 
-  /**
-   * A transfer needs two round trips. The thread that serves it also answers the signed query, so a busy peer gets more time.
-   * The faster of two queries counts, because one may have been retransmitted.
-   */
-  #hedgeDelayMs(queryMs: number): number {
-    const roundTripMs = Math.min(queryMs, this.#lastQueryMs);
-    this.#lastQueryMs = queryMs;
-    return transferStartMs + 2 * roundTripMs;
-  }
-
-  async #syncTo(
-    reported: number,
-    { server, hedgeMs }: Pick<TransferSource, "server" | "hedgeMs">,
-    { signal }: SerialQuery,
-  ): Promise<ViewCheck> {
+  async #syncTo(reported: number, server: Endpoint, { signal }: SerialQuery): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server, reported);
     const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
@@ -278,11 +238,12 @@ export class ViewTransfer {
     const request = this.#requestFor(serial);
     if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
     if (this.#failure === undefined) {
-      const source = { origin: this.#name, server, hedgeMs, ...request };
-      const result =
-        (await this.#transferFromSameReplica(source, signal)) ?? (await this.#transferNewer(source, signal));
+      const source = { origin: this.#name, server, ...request };
+      const result = await this.#retries.run(
+        (connection) => this.#transferFrom({ ...source, ...connection }, signal),
+        signal,
+      );
       if (!("failure" in result)) {
-        if (result.change !== undefined) this.#changedAtMs = this.#options.clock.monotonicMs();
         const isPartial = result.change !== undefined && isNewerSerial(serial, this.view.serial ?? serial);
         if (isPartial) this.expectSerial(serial);
         return { ...transferred, ...result, isBehind: result.isBehind || isPartial };
@@ -291,44 +252,6 @@ export class ViewTransfer {
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
-  }
-
-  /** Repeats a transfer over the last one's connection. @returns `undefined` if it has found no change in time */
-  async #transferFromSameReplica(
-    source: TransferSource,
-    signal: AbortSignal,
-  ): Promise<TransferResult | undefined> {
-    const { clock } = this.#options;
-    const { serial, records } = this.view;
-    const startMs = clock.monotonicMs();
-    if (startMs >= this.#changedAtMs + keepAliveMs) return undefined;
-    const waitMs = Math.min(catchUp.msMax, catchUp.msPerHost * records.size);
-    const hedgeMs = Math.max(source.hedgeMs ?? 0, waitMs);
-    while (clock.monotonicMs() + catchUp.retryMs <= startMs + waitMs) {
-      const result = await this.#transferFrom({ ...source, hedgeMs, isKeptIfCurrent: true }, signal);
-      if ("failure" in result || this.view.serial !== serial) return result;
-      await clock.sleep(catchUp.retryMs, signal);
-      // A relayed transfer or the removal of the key has made `source` outdated.
-      if (this.view.serial !== serial) return result;
-    }
-    return undefined;
-  }
-
-  /** Repeats a transfer that finds no change, because the load balancer may send the next one to a current replica. */
-  async #transferNewer(source: TransferSource, signal: AbortSignal): Promise<TransferResult> {
-    const { clock, periodMs } = this.#options;
-    const { serial } = this.view;
-    for (let attempts = 1; ; attempts++) {
-      const result = await this.#transferFrom(source, signal);
-      if ("failure" in result || this.view.serial !== serial) return result;
-      // Each connection takes a NAT port, and some load balancers always choose the same replica.
-      if (attempts === maxAttempts) this.#backoffUntilMs = clock.monotonicMs() + periodMs;
-      if (this.#isBackingOff) return result;
-    }
-  }
-
-  get #isBackingOff(): boolean {
-    return this.#options.clock.monotonicMs() < this.#backoffUntilMs;
   }
 
   /** The transfer that a reported serial calls for, or `undefined` if the view stays as it is. */
@@ -352,12 +275,10 @@ export class ViewTransfer {
   }
 
   async #transferFrom(
-    { origin, server, fromSerial, hedgeMs, isKeptIfCurrent }: TransferSource,
+    { origin, server, fromSerial, hedgeMs, keepAlive }: TransferSource,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const primaries = [{ ...server, key: this.#key }];
-    // Without hedging, a connection to a replica that has frozen would cost a timeout.
-    const keepAlive = hedgeMs === undefined ? undefined : { idleMs: keepAliveMs, isKeptIfCurrent, signal };
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;
       const { serial } = view;
@@ -489,64 +410,18 @@ export class ViewTransfer {
   }
 }
 
-interface TransferSource extends Pick<TransferKeepAlive, "isKeptIfCurrent"> {
+/** Without `ConnectionOptions`, one connection is used once. */
+interface TransferSource extends Partial<ConnectionOptions> {
   /** The zone to transfer: the peer's `_localtargets` zone, or a relay's copy of it. */
   readonly origin: string;
   readonly server: Endpoint;
   /** The serial to request an IXFR from, or `undefined` for an AXFR. */
   readonly fromSerial: number | undefined;
-  /** The delay for `hedgedTransfer`. Without it, one connection is used. */
-  readonly hedgeMs?: number | undefined;
 }
 
 /** Where a relay serves its copy of the view, and the serial that it reported. */
 export interface RelayedSource extends Pick<TransferSource, "origin" | "server"> {
   readonly serial: number;
-}
-
-export type TransferResult =
-  | { readonly change: ViewChange | undefined; readonly isBehind: boolean }
-  /** `undefined` if the transfer arrived but could not be applied. */
-  | { readonly failure: string | undefined; readonly isTooLarge?: true };
-
-/** The outcomes of the signed and the unsigned SOA query, whichever were sent. */
-interface SerialResponses {
-  readonly signed?: Verdict;
-  readonly unsigned?: Verdict;
-}
-
-/** Classifies responses that contain no authenticated serial. */
-function classifyResponses(responses: SerialResponses): ViewCheck {
-  const { signed, unsigned } = responses;
-  const hasUnsignedResponse = unsigned?.state === "answered" || unsigned?.state === "refused";
-  const isAuthenticated = isSigned(responses);
-  const hasUnverifiedResponse = signed?.state === "unreachable" && signed.unverified === true;
-  if (hasUnsignedResponse || isAuthenticated || hasUnverifiedResponse) {
-    const server = unsigned?.state === "answered" ? unsigned.server : undefined;
-    return { kind: "not transferable", serial: serialIn(unsigned), isAuthenticated, server };
-  }
-  const failed = signed ?? unsigned;
-  return {
-    kind: "unreachable",
-    verdict: failed?.state === "unreachable" ? failed.reason : "query timed out",
-  };
-}
-
-function authenticationIn(responses: SerialResponses): PeerAuthentication | undefined {
-  const { signed, unsigned } = responses;
-  if (isSigned(responses)) return "authenticated";
-  if (signed?.state !== "unreachable") return unsigned?.state === "answered" ? "unsigned" : undefined;
-  const error = (["BADKEY", "BADSIG", "BADTIME"] as const).find((code) => code === signed.tsigError);
-  return error ?? (signed.unverified === true ? "unsigned" : undefined);
-}
-
-function isSigned({ signed }: SerialResponses): boolean {
-  return signed?.state === "answered" || signed?.state === "refused";
-}
-
-function isWithoutView(unsigned: Verdict | undefined): boolean {
-  if (unsigned?.state === "answered") return serialIn(unsigned) === undefined;
-  return unsigned?.state === "refused";
 }
 
 function isSameKey(a: TsigKey, b: TsigKey): boolean {
