@@ -349,3 +349,80 @@ test("two replicas both keep publishing while the content changes faster than se
       assert.ok(lag <= 50, `${lag} changes behind`);
     }
 });
+
+/** Three replicas that watch the serials. Requests and watch events take 10 ms each way, plus the jitter. */
+async function openWatching(seed: number, jitterMs: number) {
+  const simulation = new Simulation({ seed });
+  const { clock, random } = simulation.node({ name: "api", addresses: ["10.0.0.9"] }).runtime;
+  const server = new FakeObjects();
+  const replicas = [1, 2, 3].map((index) => open(server, simulation, `10.0.0.${index}`));
+  for (const replica of replicas) await replica.publish("192.0.2.0");
+  const { get, update } = server.client;
+  const travel = () => clock.sleep(10 + jitterMs * random.float());
+  const delayed = async <T>(request: () => Promise<T>) => {
+    try {
+      return await travel().then(request);
+    } finally {
+      await travel();
+    }
+  };
+  server.client.get = (type, ref) => delayed(() => get(type, ref));
+  server.client.update = (type, object) =>
+    delayed(async () => {
+      const written = await update(type, object);
+      for (const [index, { store }] of replicas.entries())
+        clock.after(10 + index * jitterMs, () => store.observe([written]));
+      return written;
+    });
+  const change = (octet: number) => {
+    for (const [index, { view }] of replicas.entries())
+      clock.after((2 - index) * jitterMs, () => {
+        view.set(host, [{ name: host, type: "A", ttl: 5, data: [`192.0.2.${octet}`] }]);
+        view.touch();
+      });
+  };
+  return { replicas, random, change, settle: replicas[0]!.settle };
+}
+
+test("during a burst, all replicas serve the same serials, within two writes and a pause", async () => {
+  const { replicas, change, settle } = await openWatching(1, 0);
+  for (let octet = 1; octet < 250; octet++) {
+    change(octet);
+    await settle(5);
+    for (const replica of replicas) {
+      const lagMs = 5 * (octet - Number(contentOf(replica)[0]!.split(".")[3]));
+      assert.ok(lagMs <= 20 + 40 + 20, `${lagMs} ms behind`);
+      assert.equal(replica.authority.zone(origin)!.ready, true);
+    }
+  }
+  await settle();
+  for (const { notified } of replicas) assert.deepEqual(notified, replicas[0]!.notified);
+});
+
+test("with flapping content and lagging replicas, equal serials mean equal content, and all end at the newest serial", async () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const { replicas, random, change, settle } = await openWatching(seed, seed);
+    const contents = new Map<number, string>();
+    for (let burst = 0; burst < 5; burst++) {
+      let octet = 0;
+      for (let count = 0; count < 12; count++) {
+        const before = replicas.map(({ view }) => view.serial!);
+        change((octet = random.uint32() % 3));
+        await settle(40 * random.float());
+        for (const [index, replica] of replicas.entries()) {
+          const [serial, content] = [replica.view.serial!, contentOf(replica).join()];
+          assert.ok(serial >= before[index]!, `seed ${seed}`);
+          assert.equal(content, contents.get(serial) ?? content, `seed ${seed}`);
+          contents.set(serial, content);
+        }
+      }
+      await settle(3_000);
+      for (const replica of replicas)
+        assert.deepEqual(
+          [contentOf(replica), replica.view.serial, replica.authority.zone(origin)!.ready],
+          [[`192.0.2.${octet}`], replica.store.newest("cloud.example.com"), true],
+          `seed ${seed}`,
+        );
+    }
+  }
+});

@@ -1,4 +1,5 @@
 import {
+  isNewerSerial,
   WorkSlices,
   Zone,
   type Authority,
@@ -10,10 +11,12 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../names/zone-names.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import { reservedNames } from "../protocol/local-targets-name.ts";
+import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest, type OwnerKind } from "./content-digest.ts";
-import type { SerialStore, StoredSerial } from "./serial-store.ts";
+import { PendingVersions } from "./pending-versions.ts";
+import type { ClaimedSerial, SerialStore, StoredSerial } from "./serial-store.ts";
 import type { ZoneCompactions } from "./zone-compactions.ts";
 
 export interface LocalViewOptions {
@@ -37,6 +40,8 @@ export interface NotifiedPeer {
   readonly key: TsigKey | undefined;
 }
 
+type OwnerChange = ReturnType<Zone["prepare"]>["contents"];
+
 /** How long the outdated view is still served while the API server does not respond to the write of a new serial. */
 const slowClaimMs = 1_500;
 /** A large publication gets longer slices after this time, because peers are waiting for it. */
@@ -58,9 +63,12 @@ export class LocalView {
   readonly #tasks: TaskScope;
   /** The digest of the content, including pending changes. */
   readonly #digest = new ContentDigest();
-  /** Unpublished changes, by owner name. */
-  #pending = new Map<string, ReturnType<Zone["prepare"]>["contents"]>();
+  readonly #pending = new PendingVersions<OwnerChange>(this.#digest.text);
+  /** The newest version that has a serial. */
   #last: StoredSerial | undefined;
+  /** The changes up to that version that the zone still lacks, by owner name. */
+  readonly #unapplied = new Map<string, OwnerChange>();
+  #notifiedSerial: number | undefined;
   /** Created for the first change. */
   #content: Zone | undefined;
   /** `#content`, once it is published. */
@@ -78,7 +86,7 @@ export class LocalView {
     this.#writer = new RetryingWriter(runtime.clock, {
       firstRetryMs: 200,
       retryMsMax: 15_000,
-      write: (_zone, signal) => this.#publish(signal).then(() => this.#endStaleNotify()),
+      write: (_zone, signal) => this.#publish(signal),
       onFailure: (zone, error) => {
         runtime.log.warn("failed to persist the serial of the _localtargets zone; retrying", { zone, error });
         this.#withdraw();
@@ -98,14 +106,14 @@ export class LocalView {
     return { view: this.#digest.text, hosts: this.#digest.hostsText };
   }
 
-  /** Replaces an owner's record sets, effective at the next `touch`. An empty list removes the owner. */
+  /** Replaces an owner's record sets. Call `touch` to publish them. An empty list removes the owner. */
   set(owner: string, sets: readonly RecordSet[], kind?: OwnerKind): void {
     if (!this.#digest.set(owner, sets, kind)) return;
     // Built now, because a publication must apply all its changes in one step.
     const { contents, problems } = (this.#content ??= this.#newZone()).prepare(new Map([[owner, sets]]));
     for (const problem of problems)
       this.#runtime.log.warn("omitted invalid records from the _localtargets zone", { ...problem });
-    this.#pending.set(owner, contents);
+    this.#pending.add(owner, contents, this.#digest.text);
   }
 
   touch(): void {
@@ -135,15 +143,6 @@ export class LocalView {
     this.#options.authority.removeZone(this.#origin);
   }
 
-  /** Withdraws the outdated view if the write is slow. */
-  async #serialOrWithdraw(captureContent: () => string, signal: AbortSignal): Promise<number | undefined> {
-    const cancel = this.#runtime.clock.after(slowClaimMs, () => {
-      this.#withdraw();
-      this.#staleNotify?.trigger();
-    });
-    return this.#serialFor(captureContent, signal).finally(cancel);
-  }
-
   /** Makes peers fall back to per-host queries, which return current data. */
   #withdraw(): void {
     this.#zone?.setReady(false);
@@ -151,13 +150,15 @@ export class LocalView {
   }
 
   /**
-   * A lagging replica can reach the same content under a later serial. A peer that got one of its intermediate versions would
-   * take this replica's serial for an old one, and ignore it.
+   * Serves another replica's serial at once, even during this replica's own write, so that a peer can get an IXFR from either.
+   * That includes a later serial for unchanged content, or a peer would take this replica's serial for an old one.
    */
   readonly #followSerial = (): void => {
-    const { store, zone } = this.#options;
-    if (this.#last && store.adoptable(zone, { digest: this.#digest.text, last: this.#last }))
-      this.#writer.enqueue(this.#origin);
+    const stored = this.#options.store.watched(this.#options.zone);
+    if (this.#last === undefined || stored === undefined || stored.serial === this.#last.serial) return;
+    if (!this.#accept(stored)) return;
+    this.#tasks.start("follow a serial", () => this.#updateZone().then(() => this.#notifyOfNewSerial()));
+    this.#writer.enqueue(this.#origin);
   };
 
   #endStaleNotify(): void {
@@ -166,53 +167,78 @@ export class LocalView {
   }
 
   async #publish(signal: AbortSignal): Promise<void> {
-    const changes = this.#pending;
-    this.#pending = new Map();
-    // The changes that are published must be exactly those that the stored digest covers.
-    const captureContent = (): string => {
-      for (const [owner, contents] of this.#pending) changes.set(owner, contents);
-      this.#pending.clear();
-      return this.#digest.text;
-    };
-    let serial: number | undefined;
-    try {
-      serial = await this.#serialOrWithdraw(captureContent, signal);
-    } finally {
-      if (serial === undefined) this.#pending = new Map([...changes, ...this.#pending]);
-    }
-    // This replica lags, but its content is unchanged, so a view that a slow write withdrew can be served again.
-    if (serial === undefined) return this.#zone?.setReady(!this.#isWithheld);
-    const before = this.#zone?.serial;
-    const zone = (this.#content ??= this.#newZone());
-    const slices = new WorkSlices(this.#runtime.clock, publishingDueMs);
-    const contents = [...changes.values()].flat();
-    // The same serial means the same records. Another order of them would make the zone increment its serial.
-    if (before !== serial) await slices.finish(zone.replaceInSteps({ contents, problems: [] }, { serial }));
-    signal.throwIfAborted();
-    this.#zone = zone;
-    if (before === undefined) {
-      // The first serial need not be newer than the placeholder.
-      zone.load(new Map(), serial);
-      this.#options.authority.setZone(zone);
-    }
-    zone.setReady(!this.#isWithheld);
-    if (before !== serial) this.#notifyPeers();
-    this.#options.compactions.start(zone);
+    let claimed: ClaimedSerial;
+    do claimed = await this.#claimSerial(signal);
+    while (claimed.kind === "cancelled");
+    if (claimed.kind === "claimed") this.#accept(claimed);
+    this.#followSerial();
+    await this.#updateZone();
+    this.#endStaleNotify();
+    this.#zone?.setReady(!this.#isWithheld);
+    this.#notifyOfNewSerial();
   }
 
-  /** Persists and returns the serial for the current content, or `undefined` if this replica's caches lag behind another's. */
-  async #serialFor(captureContent: () => string, signal: AbortSignal): Promise<number | undefined> {
+  /** Finds or stores a serial for the current content. Withdraws the outdated view if that is slow. */
+  async #claimSerial(signal: AbortSignal): Promise<ClaimedSerial> {
     const { store, zone } = this.#options;
-    const digest = captureContent();
-    const adopted = store.adoptable(zone, { digest, last: this.#last });
-    if (adopted !== undefined) return (this.#last = adopted).serial;
-    if (this.#last?.digest === digest && this.#zone?.serial === this.#last.serial) return this.#last.serial;
-    const now = this.#runtime.clock.now();
-    const claimed = await store.claim(zone, { captureContent, last: this.#last, now, signal });
-    if (claimed.kind === "behind") return undefined;
-    this.#last = { serial: claimed.serial, digest: claimed.digest };
+    const { clock } = this.#runtime;
+    const digest = this.#pending.pin();
+    // The serial may have arrived before this replica had its content.
     this.#followSerial();
-    return claimed.serial;
+    const last = this.#last;
+    const watched = store.watched(zone);
+    const known = [watched, last].find((stored) => stored?.digest === digest && !this.#isOutdated(stored));
+    if (known !== undefined) return { ...known, kind: "claimed" };
+    const cancelTimer = clock.after(slowClaimMs, () => {
+      this.#withdraw();
+      this.#staleNotify?.trigger();
+    });
+    // Following another replica's serial outdates `last`. It is also progress, so the next claim gets a new timer.
+    const captureContent = (): string | undefined => (this.#last === last ? this.#pending.pin() : undefined);
+    return store.claim(zone, { captureContent, last, now: clock.now(), signal }).finally(cancelTimer);
+  }
+
+  /** Whether serving it would lower the serial, or change the content without a new one. */
+  #isOutdated({ serial, digest }: StoredSerial): boolean {
+    const last = this.#last;
+    if (last === undefined) return false;
+    return serial === last.serial ? digest !== last.digest : !isNewerSerial(serial, last.serial);
+  }
+
+  /** Gives a pending version its serial. @returns false if the serial is outdated, or no version has the digest */
+  #accept(stored: StoredSerial): boolean {
+    const taken = this.#isOutdated(stored) ? undefined : this.#pending.takeUpTo(stored.digest);
+    if (taken === undefined) return false;
+    for (const changes of taken) for (const [owner, change] of changes) this.#unapplied.set(owner, change);
+    this.#last = { serial: stored.serial, digest: stored.digest };
+    return true;
+  }
+
+  /** Serves the newest version that has a serial. */
+  readonly #updateZone = oneAtATime(async () => {
+    const serial = this.#last?.serial;
+    const contents = [...this.#unapplied.values()].flat();
+    this.#unapplied.clear();
+    // The same serial means the same records. Another order of them would make the zone increment its serial.
+    if (serial === undefined || serial === this.#zone?.serial) return;
+    const zone = (this.#content ??= this.#newZone());
+    const slices = new WorkSlices(this.#runtime.clock, publishingDueMs);
+    await slices.finish(zone.replaceInSteps({ contents, problems: [] }, { serial }));
+    this.#tasks.signal.throwIfAborted();
+    if (this.#zone === undefined) {
+      this.#zone = zone;
+      // The first serial need not be newer than the placeholder.
+      zone.load(new Map(), serial);
+      zone.setReady(!this.#isWithheld);
+      this.#options.authority.setZone(zone);
+    }
+    this.#options.compactions.start(zone);
+  });
+
+  #notifyOfNewSerial(): void {
+    if (this.serial === this.#notifiedSerial || this.#staleNotify !== undefined) return;
+    this.#notifiedSerial = this.serial;
+    this.#notifyPeers();
   }
 
   #newZone(): Zone {

@@ -18,14 +18,17 @@ const serialSchema = objectOf<StoredSerial>({ serial: v.pipe(v.number(), v.integ
 export type ClaimedSerial =
   | (StoredSerial & { readonly kind: "claimed" })
   /** Another replica has stored newer content than this replica has. */
-  | { readonly kind: "behind" };
+  | { readonly kind: "behind" }
+  /** `captureContent` returned `undefined`. */
+  | { readonly kind: "cancelled" };
 
 export interface SerialClaim {
   /**
    * Returns the digest of the latest content. It is called before each attempt to write, and the serial is for the last result.
    * Retrying with older content could overwrite another replica's newer one, and undo a failover at the peers.
+   * `undefined` cancels the claim.
    */
-  readonly captureContent: () => string;
+  readonly captureContent: () => string | undefined;
   readonly last: StoredSerial | undefined;
   /** Wall-clock milliseconds. */
   readonly now: number;
@@ -82,14 +85,9 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
     return this.#newest.get(canonicalName(zone));
   }
 
-  /** The zone's watched entry, if it has this digest and is newer than `last`. */
-  adoptable(
-    zone: string,
-    { digest, last }: Pick<StoredSerial, "digest"> & Pick<SerialClaim, "last">,
-  ): StoredSerial | undefined {
-    const watched = decode(this.#watched?.[canonicalName(zone)]);
-    if (watched?.digest !== digest) return undefined;
-    return last === undefined || isNewerSerial(watched.serial, last.serial) ? watched : undefined;
+  /** The zone's entry in the watched ConfigMap. */
+  watched(zone: string): StoredSerial | undefined {
+    return decode(this.#watched?.[canonicalName(zone)]);
   }
 
   /** Resolves when the serial is stored, and only then may it be published. Claims for all zones run one at a time. */
@@ -110,7 +108,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
       const stored = decode(current?.data?.[key]);
       const claimed = chooseSerial(stored, claim.captureContent(), claim);
       try {
-        if (!isStored(claimed, stored)) {
+        if (claimed.kind === "claimed" && !isStored(claimed, stored)) {
           const startMs = this.#clock.monotonicMs();
           current = await this.#write(current, { [key]: encode(claimed) }, signal);
           this.#countWrite(key, startMs);
@@ -172,12 +170,16 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
 
 function chooseSerial(
   stored: StoredSerial | undefined,
-  digest: string,
+  digest: string | undefined,
   { last, now }: Pick<SerialClaim, "last" | "now">,
 ): ClaimedSerial {
+  if (digest === undefined) return { kind: "cancelled" };
   // The stored serial may be older than the one served, if a backup was restored.
   const isOlder = last !== undefined && (stored === undefined || isNewerSerial(last.serial, stored.serial));
   const newest = isOlder ? last : stored;
+  // After such a restore, another replica may have given the served serial to other content.
+  if (newest?.serial === last?.serial && newest?.digest !== last?.digest)
+    return { kind: "claimed", serial: serialAfter(newest?.serial, now), digest };
   if (newest?.digest === digest) return { kind: "claimed", ...newest };
   // This replica's content is unchanged but the store has moved on: another replica is ahead, and the caches will catch
   // up.
@@ -185,8 +187,7 @@ function chooseSerial(
   return { kind: "claimed", serial: serialAfter(newest?.serial, now), digest };
 }
 
-function isStored(claimed: ClaimedSerial, stored: StoredSerial | undefined): boolean {
-  if (claimed.kind === "behind") return true;
+function isStored(claimed: StoredSerial, stored: StoredSerial | undefined): boolean {
   return claimed.serial === stored?.serial && claimed.digest === stored.digest;
 }
 
@@ -201,8 +202,8 @@ function serialAfter(newest: number | undefined, now: number): number {
   return isNewerSerial(time, next) ? time : next;
 }
 
-function encode(claimed: ClaimedSerial): string {
-  return claimed.kind === "behind" ? "" : JSON.stringify({ serial: claimed.serial, digest: claimed.digest });
+function encode({ serial, digest }: StoredSerial): string {
+  return JSON.stringify({ serial, digest });
 }
 
 function decode(text = ""): StoredSerial | undefined {
