@@ -29,3 +29,22 @@ test("authenticated NOTIFYs run up to ten times per second, and absorb a pending
   await simulation.run({ untilMs: 10_000 });
   assert.deepEqual(acted, [0, 320, 420]);
 });
+
+test("only an authenticated NOTIFY with a new serial shortens the interval to 20 ms", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const acted: number[] = [];
+  const gate = new NotifyThrottle(clock, () => acted.push(Math.round(simulation.nowMs)));
+  simulation.schedule(2, () => gate.trigger({ serial: 99 }));
+  for (const [at, serial] of [
+    [0, 7],
+    [5, 8],
+    [25, 8],
+    [30, 7],
+    [125, 9],
+  ] as const)
+    simulation.schedule(at, () => gate.trigger({ isAuthenticated: true, serial }));
+  simulation.schedule(145, () => gate.trigger({ serial: 100 }));
+  await simulation.run({ untilMs: 10_000 });
+  assert.deepEqual(acted, [0, 20, 120, 140, 1140]);
+});

@@ -2,6 +2,7 @@ import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import type { ThrottledNotify } from "./notify-throttle.ts";
 import type { Absence, HeartbeatReport } from "./peer-monitor-state.ts";
 import { PeerMonitor } from "./peer-monitor.ts";
 import { PeerSessionLog } from "./peer-session-log.ts";
@@ -229,15 +230,12 @@ export class PeerSession {
     this.#fetcher.recordKept(host, answer);
   }
 
-  /** Schedules a serial check. NOTIFYs cause at most one check per second, or ten if they are authenticated. */
-  handleNotify({
-    isAuthenticated = false,
-    serial,
-  }: { readonly isAuthenticated?: boolean; readonly serial?: number | undefined } = {}): void {
+  /** Schedules a serial check, within the limits of `NotifyThrottle`. */
+  handleNotify({ isAuthenticated = false, serial }: ThrottledNotify = {}): void {
     if (isAuthenticated) this.#dispatch({ seen: "signed notify" });
     if (isAuthenticated && serial !== undefined) this.#transfer.expectSerial(serial);
     if (serial !== undefined) this.#fetcher.onNotifiedSerial(serial);
-    this.#fetcher.checkSoon({ isAuthenticated });
+    this.#fetcher.checkSoon({ isAuthenticated, serial });
   }
 
   close(): void {

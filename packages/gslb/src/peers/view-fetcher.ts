@@ -3,7 +3,7 @@ import { recordCountText } from "../decide/peer-view.ts";
 import { addressFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { HostPoller } from "./host-poller.ts";
-import { NotifyThrottle } from "./notify-throttle.ts";
+import { NotifyThrottle, type ThrottledNotify } from "./notify-throttle.ts";
 import { noAddressReason, orderedServers } from "./peer-session-state.ts";
 import { isReachable, isUnreachable } from "./reachability.ts";
 import type { SerialChecker } from "./serial-checker.ts";
@@ -90,8 +90,10 @@ export class ViewFetcher {
   }
 
   /** Schedules a serial check, throttled as for a NOTIFY. */
-  checkSoon({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
-    this.#notifyThrottle.trigger({ isAuthenticated });
+  checkSoon({ isAuthenticated = false, serial }: ThrottledNotify = {}): void {
+    // Without transfers, each new serial costs queries for all hosts, so it does not shorten the interval.
+    const isTransferring = this.#context.state().fetch.mode === "transfer";
+    this.#notifyThrottle.trigger({ isAuthenticated, serial: isTransferring ? serial : undefined });
   }
 
   /** Each of the peer's replicas sends a NOTIFY when it reaches a serial. Until then, it may have given a poll outdated answers. */

@@ -22,7 +22,7 @@ const maxReplicaId = 0xf_ffff;
  * to the others with its random replica ID in place of the serial, which moves to the SOA's REFRESH field. A forwarded
  * NOTIFY is not forwarded again, and a replica ignores its own.
  *
- * At most one NOTIFY per second and peer is forwarded, or ten if they are authenticated.
+ * `NotifyThrottle` limits the forwarded NOTIFYs for each peer and zone.
  */
 export class NotifyForwarder {
   readonly #clock: Clock;
@@ -67,7 +67,7 @@ export class NotifyForwarder {
     latest.serial = serial ?? 0;
     latest.signedBy = isAuthenticated ? peers.key : undefined;
     this.#latest.set(id, latest);
-    latest.throttle.trigger({ isAuthenticated });
+    latest.throttle.trigger({ isAuthenticated, serial });
   }
 
   #send(latest: LatestNotify): void {
