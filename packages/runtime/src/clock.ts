@@ -14,6 +14,8 @@ export interface Clock {
    * safe to call at any time.
    */
   after(ms: number, callback: () => void): () => void;
+  /** Like `sleep(0)`, but resumes before most other work that has yielded. */
+  yieldWithPriority?(): Promise<void>;
   /**
    * During a major garbage collection, returns a promise that resolves at its end or after a short timeout. Work that can
    * wait should do so: it would prolong the collection, and run several times slower meanwhile.

@@ -157,7 +157,8 @@ async function receive(
   const { clock, transfer, message, signed, watchdog } = context;
   const frames = new FrameReader();
   const pool = new BytePool();
-  const slices = new WorkSlices(clock);
+  // The due time gives these slices priority. Otherwise even a small IXFR would wait for all other sliced work.
+  const slices = new WorkSlices(clock, transfer.limits.totalMs);
   const reader = new TransferReader({
     origin: nameFromText(transfer.zone),
     haveSerial: transfer.haveSerial,

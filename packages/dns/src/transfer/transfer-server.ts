@@ -189,7 +189,7 @@ export class TransferServer {
         yield message;
         resume();
         if (clock.monotonicMs() < sliceEnd) continue;
-        await clock.sleep(0, request.signal);
+        await (clock.yieldWithPriority?.() ?? clock.sleep(0, request.signal));
         sliceEnd = clock.monotonicMs() + sliceMs;
       }
       done = true;

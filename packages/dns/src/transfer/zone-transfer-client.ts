@@ -147,7 +147,8 @@ export class ZoneTransferClient {
               server,
             };
           case "deltas": {
-            const { removed, added } = finish(condenseDeltas(outcome.deltas));
+            const steps = condenseDeltas(outcome.deltas);
+            const { removed, added } = await (slices?.finish(steps) ?? finish(steps));
             const soa = soaFromRecord(outcome.soa);
             return {
               kind: "changes",

@@ -14,7 +14,10 @@ export class WorkSlices {
   #overdueSliceMs = overdueSliceMs.min;
   readonly #dueAtMs: number;
 
-  /** @param dueInMs after this time, a slice lasts as long as other work ran before it, from 20 to 50 ms */
+  /**
+   * @param dueInMs gives the work priority over other slices. After this time, a slice also lasts as long as other work ran before
+   *   it, from 20 to 50 ms.
+   */
   constructor(clock: Clock, dueInMs: number = Infinity) {
     this.#clock = clock;
     this.#startedMs = clock.monotonicMs();
@@ -45,7 +48,8 @@ export class WorkSlices {
 
   async #yieldToEventLoop(): Promise<void> {
     const pausedAtMs = this.#clock.monotonicMs();
-    await this.#clock.sleep(0);
+    const prioritized = this.#dueAtMs < Infinity ? this.#clock.yieldWithPriority?.() : undefined;
+    await (prioritized ?? this.#clock.sleep(0));
     this.#startedMs = this.#clock.monotonicMs();
     const { min, max } = overdueSliceMs;
     this.#overdueSliceMs = Math.min(Math.max(min, this.#startedMs - pausedAtMs), max);

@@ -49,3 +49,19 @@ test("input is read again after a long iteration, but constant input does not st
   assert.ok((await iterationsUntilTurn(1)) >= 2);
   assert.equal(await iterationsUntilTurn(Infinity), 3);
 });
+
+test("work that yields with priority gets three of four turns", async () => {
+  let turns = "";
+  const work = async (name: string, count: number, pause: () => Promise<void>) => {
+    for (let slice = 0; slice < count; slice++) {
+      await pause();
+      turns += name;
+    }
+  };
+  await Promise.all([
+    work("a", 2, () => nodeClock.sleep(0)),
+    work("b", 1, () => nodeClock.sleep(0)),
+    work("P", 14, () => nodeClock.yieldWithPriority!()),
+  ]);
+  assert.equal(turns, "PPPaPPPbPPPaPPPPP");
+});

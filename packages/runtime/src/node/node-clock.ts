@@ -29,26 +29,33 @@ export const nodeClock: Clock = {
   },
 
   after,
+  yieldWithPriority: () => new Promise((resolve) => awaitTurn(prioritized, resolve)),
 };
 
 function after(ms: number, callback: () => void): () => void {
   if (ms === Infinity) return () => {};
-  return ms > 0 ? startTimer(ms, callback) : awaitTurn(callback);
+  return ms > 0 ? startTimer(ms, callback) : awaitTurn(waiting, callback);
 }
 
-/** The callbacks without a delay, oldest first. Each has its own entry, because a function can be passed twice. */
-const waiting = new Set<{ readonly callback: () => void }>();
+/** Callbacks without a delay, oldest first. Each has its own entry, because a function can be passed twice. */
+type TurnQueue = Set<{ readonly callback: () => void }>;
+
+const waiting: TurnQueue = new Set();
+const prioritized: TurnQueue = new Set();
+/** After this many prioritized callbacks in a row, another one runs. */
+const prioritizedTurnsMax = 3;
+let prioritizedTurns = 0;
 let isTurnScheduled = false;
 
 /**
  * Runs one callback per iteration of the event loop, so that I/O waits for one slice of work however many tasks yield.
  * Timers would not do: Node 20 runs them for as long as any is due, so two tasks could keep it from polling for I/O.
  */
-function awaitTurn(callback: () => void): () => void {
+function awaitTurn(queue: TurnQueue, callback: () => void): () => void {
   const entry = { callback };
-  waiting.add(entry);
+  queue.add(entry);
   scheduleTurn();
-  return () => void waiting.delete(entry);
+  return () => void queue.delete(entry);
 }
 
 /** Input that arrived during a long iteration has not been read yet, so it goes before the next callback. */
@@ -57,15 +64,19 @@ const longIterationMs = 20;
 const skipsMax = 2;
 
 function scheduleTurn(skips = 0): void {
-  if (isTurnScheduled || waiting.size === 0) return;
+  if (isTurnScheduled || waiting.size + prioritized.size === 0) return;
   isTurnScheduled = true;
   const scheduledAtMs = performance.now();
   setImmediate(() => {
     isTurnScheduled = false;
     if (performance.now() - scheduledAtMs > longIterationMs && skips < skipsMax)
       return scheduleTurn(skips + 1);
-    const [oldest] = waiting;
-    if (oldest !== undefined) waiting.delete(oldest);
+    const isPrioritized =
+      prioritized.size > 0 && (prioritizedTurns < prioritizedTurnsMax || waiting.size === 0);
+    prioritizedTurns = isPrioritized ? prioritizedTurns + 1 : 0;
+    const queue = isPrioritized ? prioritized : waiting;
+    const [oldest] = queue;
+    if (oldest !== undefined) queue.delete(oldest);
     scheduleTurn();
     oldest?.callback();
   });
