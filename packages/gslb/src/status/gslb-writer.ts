@@ -8,6 +8,7 @@ import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts"
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
+import { isTooLarge } from "../text/stored-messages.ts";
 import { desiredEndpoint, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
@@ -199,8 +200,18 @@ export class GslbWriter {
         this.#rejections.set(key, error.status.message ?? error.message);
         this.#options.onRejectionChange(key);
       } else if (findCondition(plan.status.conditions, "Programmed")?.status !== "True")
-        await this.#writeStatus(gslb, plan, signal);
+        await this.#writeRejection(gslb, plan, signal);
       throw error;
+    }
+  }
+
+  /** The addresses that make a DNSEndpoint too large can do the same to the status, whose conditions must still be written. */
+  async #writeRejection(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#writeStatus(gslb, plan, signal);
+    } catch (error) {
+      if (!isWriteRejected(error) || !isTooLarge(error.status.message ?? error.message)) throw error;
+      await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords: {} } }, signal);
     }
   }
 }

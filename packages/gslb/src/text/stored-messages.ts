@@ -57,5 +57,5 @@ export function isNoResponse(reason: string | undefined): reason is string {
 
 /** Whether a message is, or quotes, the API server's or etcd's rejection of a request that is too large. */
 export function isTooLarge(message = ""): boolean {
-  return /request (entity|is) too large|message larger than max/i.test(message);
+  return /request (entity|is) too large|(message|body is) larger than/i.test(message);
 }

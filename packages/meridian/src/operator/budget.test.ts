@@ -204,6 +204,23 @@ for (const error of [
     assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
   });
 
+test("a status that is too large is written without its healthy records", async () => {
+  const { fleet, cluster, view, setHosts } = await open();
+  const { client } = cluster();
+  const [update, updateStatus] = [client.update.bind(client), client.updateStatus.bind(client)];
+  const refuse = () => Promise.reject(requestEntityTooLarge("limit is 3145728"));
+  Object.assign(client, {
+    update: (type: ResourceType, object: Gslb, options?: object) =>
+      type.kind === "DNSEndpoint" ? refuse() : update(type, object, options),
+    updateStatus: (type: ResourceType, object: Gslb) =>
+      Object.keys(object.status?.healthyRecords ?? {}).length > 5 ? refuse() : updateStatus(type, object),
+  });
+  await setHosts("app", 10);
+  await fleet.pass(15_000);
+  const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
+  assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
+});
+
 test("served hosts keep their last Services if new ones would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open();
   await setHosts("app", 50);
