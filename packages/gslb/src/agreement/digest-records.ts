@@ -24,6 +24,8 @@ export interface DigestNode {
 
 /** With the question and a TSIG record, a response then fits into one datagram of 1,232 bytes. */
 const leafBytesMax = 900;
+/** Several times what any version sends. A node is kept for each leaf that differs, so larger ones could exhaust memory. */
+const nodeCharactersMax = 4_096;
 /** The name, type, class, TTL and length of a resource record. */
 const recordBytes = 12;
 const stringPattern = /^([a-z\d-]+)=([\w%-]{1,200})$/;
@@ -55,8 +57,9 @@ export function digestRecords({ digest, identity, children, answers }: DigestNod
   return [header, ...records.values()];
 }
 
-/** The inverse of `digestRecords`. `undefined` without a header of this version. Unknown and malformed strings are skipped. */
+/** The inverse of `digestRecords`. `undefined` if it is too large or has no header of this version. Unknown and malformed strings are skipped. */
 export function parseDigestNode(data: readonly string[]): DigestNode | undefined {
+  if (data.reduce((sum, text) => sum + text.length, 0) > nodeCharactersMax) return undefined;
   const records = data.map(fieldsOf);
   const header = records.find((fields) => fields.get("v")?.[0] === "1" && fields.has("digest"));
   if (header === undefined) return undefined;
