@@ -5,7 +5,7 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
 import { until } from "../../test/support/eventually.ts";
-import { startContainer } from "../../test/support/container.ts";
+import { startContainer, type Container } from "../../test/support/container.ts";
 import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
 import { queryUdp } from "../dns/query-udp.ts";
 import { FootprintFleet, ownTag, peerTag } from "../footprint/footprint-fleet.ts";
@@ -25,9 +25,12 @@ import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
 import { annotatedGslb, checkedAddress, manyAddresses } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
+import { startLoadBalancer } from "./load-balancer.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
+import { timedAtPeer } from "./peer-failovers.ts";
 import {
   gslbsByLabel,
+  indexes,
   largeEndpoint,
   largeGslb,
   setReady,
@@ -51,6 +54,8 @@ interface Cluster {
   readonly client: KubeClient;
   readonly peerClient: KubeClient;
   readonly address: string;
+  /** The query whose answer shows a failover. */
+  readonly timed: { readonly address: string; readonly name: string };
   readonly pid: number;
   readonly scrape: () => Promise<unknown>;
 }
@@ -63,6 +68,7 @@ const results: SingleSection = {
     reading: [
       "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), health checks enabled, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
       "- A failover is timed from the API server's response until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
+      "- Where a failover is timed at the peer, the peer has the normal CPU priority. Two replicas share one address through a load balancer, and `CPU` is that of the first.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
     ],
@@ -120,6 +126,8 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
       gslbsByLabel(gslbs),
       ...excessiveLoads(gslbs),
       besideManyNamespaces(gslbs),
+      timedAtPeer(gslbs, 1),
+      timedAtPeer(gslbs, 2),
     ].map((load) => caseOf(load, defaultLimit.MiB)),
   ];
   return runImageBench(options, {
@@ -141,7 +149,7 @@ async function measureLoad(
   const plane = { folder, kubeconfig: () => kubeconfig, kubeconfigFile: async () => kubeconfigFile };
   await using fleet = new FootprintFleet(plane, 1);
   const prepared = await fleet.prepare();
-  fleet.peer.lowerPriority();
+  if (load.isTimedAtPeer !== true) fleet.peer.lowerPriority();
   if (load.isPolled !== true) await fleet.shareKey();
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
@@ -150,13 +158,30 @@ async function measureLoad(
   for (const each of [client, peerClient])
     await each.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
   const { address } = fleet;
-  await using volume = await memoryVolume();
   const args = [...(prepared.args ?? []), "--rate-limit=off", `--health-check-networks=${checkedAddress}/32`];
-  await using operator = await startContainer(
-    image,
-    withLimitAndSnapshot({ ...prepared, args }, limitMiB, volume.folder),
-  );
-  const cluster = { client, peerClient, address, pid: operator.pid, scrape: () => fleet.scrape() };
+  const { replicas = 1, isTimedAtPeer = false } = load;
+  const ports = indexes(replicas).map((index) => dnsPort + 1 + index);
+  using _balancer = replicas > 1 ? await startLoadBalancer(address, ports) : undefined;
+  const start = (index: number, { folder }: { readonly folder: string }): Promise<Container> => {
+    const ownArgs = [`--listen=${address}:${ports[index]}`, `--metrics-address=${address}:${8080 + index}`];
+    const options =
+      replicas === 1
+        ? { ...prepared, args }
+        : {
+            ...prepared,
+            args: [...args.filter((arg) => !arg.startsWith("--listen=")), ...ownArgs],
+            env: { ...prepared.env, MERIDIAN_LEADER_ELECTION: "true", POD_NAME: `replica-${index}` },
+          };
+    return startContainer(image, withLimitAndSnapshot(options, limitMiB, folder));
+  };
+  await using volume = await memoryVolume();
+  await using operator = await start(0, volume);
+  await using secondVolume = replicas === 2 ? await memoryVolume() : undefined;
+  await using _second = secondVolume && (await start(1, secondVolume));
+  const timed = isTimedAtPeer
+    ? { address: fleet.peerAddress, name: hostName(0) }
+    : { address, name: smallName };
+  const cluster = { client, peerClient, address, timed, pid: operator.pid, scrape: () => fleet.scrape() };
   const peerLoss: TenantStep = {
     name: "a peer is lost",
     apply: async () => fleet.peer.halt(),
@@ -164,6 +189,16 @@ async function measureLoad(
   };
   try {
     await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
+    if (isTimedAtPeer) {
+      // With the primary down, the peer's answer follows the health in this cluster.
+      await fleet.peer.call("setReady", 0, false);
+      await untilAnswered(timed, { name: timed.name, target: targetOf(ownTag) }, 100);
+      for (const index of indexes(replicas))
+        await until(
+          `replica ${index} is ready`,
+          async () => (await fetch(`http://${address}:${8080 + index}/readyz`)).ok,
+        );
+    }
     for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
       record(step.name, await measureStep(cluster, step, afterMs));
   } catch (error) {
@@ -208,7 +243,11 @@ async function timeFailovers(
     for (const isReady of [false, true]) {
       await causes[round % causes.length]!(cluster.client, isReady);
       const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs(cluster)];
-      await untilAnswered(cluster, { name: smallName, target: isReady ? targetOf(ownTag) : undefined }, 2);
+      await untilAnswered(
+        cluster.timed,
+        { name: cluster.timed.name, target: isReady ? targetOf(ownTag) : undefined },
+        2,
+      );
       failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs(cluster) - startCpuMs });
       await sleep(10);
     }
@@ -217,7 +256,7 @@ async function timeFailovers(
 
 /** Without a target, waits for an answer without records. */
 async function untilAnswered(
-  { address }: Cluster,
+  { address }: Pick<Cluster, "address">,
   { name, target }: TenantStep["answer"],
   everyMs: number,
 ): Promise<void> {

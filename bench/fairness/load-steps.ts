@@ -59,9 +59,13 @@ export function createRecords(
   });
 }
 
-export async function createGslb(client: KubeClient, name: string): Promise<void> {
+export async function createGslb(
+  client: KubeClient,
+  name: string,
+  serviceName: string = backend.name,
+): Promise<void> {
   await create(client, types.ingress, {
-    ...ingress(backend.name, `tenant-${name}.${benchZone}`),
+    ...ingress(serviceName, `tenant-${name}.${benchZone}`),
     metadata: { name },
   });
   await create(client, types.gslb, gslb(name, { type: "roundRobin" }));

@@ -25,6 +25,10 @@ export interface TenantLoad {
   readonly followsPeers: boolean;
   /** Whether the operator lacks the peer key, and must query the peer for each host. */
   readonly isPolled?: boolean;
+  /** Whether a failover is timed until the peer's answer changes, instead of this cluster's. */
+  readonly isTimedAtPeer?: boolean;
+  /** Default 1. */
+  readonly replicas?: 1 | 2;
 }
 
 const shared = "shared";

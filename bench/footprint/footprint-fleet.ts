@@ -43,6 +43,7 @@ export class FootprintFleet implements AsyncDisposable {
   readonly #network = freeNetwork();
   /** The operator's listen address. */
   readonly address: string = endpointsOf(this.#network, ownTag).dns.address;
+  readonly peerAddress: string = endpointsOf(this.#network, peerTag).dns.address;
   readonly gslbs: number;
   readonly peer: ClusterProcess = new ClusterProcess(peerTag, "meridian-cluster");
   readonly #plane: ControlPlane;
@@ -93,7 +94,7 @@ export class FootprintFleet implements AsyncDisposable {
         DNS_ZONES: `${benchParentZone}:${benchZone}:30`,
         CLUSTER_EXPOSED_IPS: targetOf(ownTag),
         MERIDIAN_DNS_ADDRESSES: address,
-        MERIDIAN_PEERS: `${peerTag}=${endpointsOf(network, peerTag).dns.address}:${dnsPort}`,
+        MERIDIAN_PEERS: `${peerTag}=${this.peerAddress}:${dnsPort}`,
         MERIDIAN_SHUTDOWN_DELAY_SECONDS: "0",
         METRICS_ADDRESS: `${address}:8080`,
         POD_NAMESPACE: operatorNamespace,
