@@ -220,9 +220,15 @@ const gslbConditions: readonly Condition[] = [
         "Delete or correct the DNSEndpoint that the message names.",
       ],
       [
+        "TooManyPeerAddresses",
+        "False",
+        "The peers' addresses exceed the [memory budget](../budget.md#addresses-from-dns), so this cluster keeps only some of the addresses of the largest hosts. They still fail over.",
+        "Expose fewer addresses at the peer, or raise the operator's memory budget.",
+      ],
+      [
         "WriteRefused",
         "False",
-        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date.",
+        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` is left empty.",
         "Check admission policies, quotas and RBAC permissions. If the request is too large, split the hosts across several Gslbs.",
       ],
     ],

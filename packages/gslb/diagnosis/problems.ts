@@ -28,6 +28,7 @@ const gslbRemedies = new Map([
     "Simplify what the message names. Do not recreate the Gslb, whose status keeps its hosts served.",
   ],
   ["Programmed", "Delete or correct the conflicting DNSEndpoint."],
+  ["TooManyPeerAddresses", "Expose fewer addresses at the peer, or raise this cluster's memory budget."],
   ["WriteRefused", "Check the operator's RBAC permissions, admission policies and quotas."],
   [
     "DeletionGrace",

@@ -22,6 +22,8 @@ export interface PeerView {
   readonly state: PeerState;
   /** The targets of the last answer, sorted. They may be used only through `usableTargets`. */
   readonly targets: readonly string[];
+  /** The number of targets in that answer, if only some of them fit the memory budget. */
+  readonly truncatedFrom?: number;
   /** When the peer last answered. */
   readonly asOf?: number;
   /** When the first query failed since the last answer. Survives a restart. */
@@ -165,6 +167,7 @@ export function sameView(a: PeerView, b: PeerView): boolean {
     a.policyText === b.policyText &&
     a.policyTtl === b.policyTtl &&
     a.reportText === b.reportText &&
+    a.truncatedFrom === b.truncatedFrom &&
     a.targets.length === b.targets.length &&
     a.targets.every((target, index) => target === b.targets[index])
   );

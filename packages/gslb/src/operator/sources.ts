@@ -33,6 +33,7 @@ import { Leadership } from "../replicas/leadership.ts";
 import { replicaQuery, type QueryReplica } from "../replicas/query-replica.ts";
 import { drainLabel } from "../reports/drain-object.ts";
 import { failbackLabel } from "../reports/failback-object.ts";
+import { AddressLimit } from "../resources/address-limit.ts";
 import { PeerClocks, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import { PeerReports } from "../reports/peer-reports.ts";
 import { HostStates } from "../standing/host-states.ts";
@@ -133,11 +134,20 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   // The edge DNS servers.
   const edgeServers = new EdgeServers(runtime, { servers: config.edgeDnsServers, resolveHost, periodMs });
   const servers = () => edgeServers.endpoints;
-  const addresses = new AddressCache(runtime, { dnsClient, servers, deadlineMs, periodMs, tasks });
+  // The current cache limit depends on the addresses that are served, so following it would make this one oscillate.
+  const limit = new AddressLimit(runtime, {
+    source: "load balancer names",
+    cacheBytes: () => config.budget?.cacheBytes ?? Infinity,
+  });
+  const addresses = new AddressCache(runtime, { dnsClient, servers, deadlineMs, periodMs, tasks, limit });
 
   // The other clusters.
   const viewStore = new ConfigMapPeerViewStore(runtime, { client, namespace });
-  const views = new PeerViews(runtime.clock, viewStore);
+  const views = new PeerViews(
+    runtime.clock,
+    viewStore,
+    new AddressLimit(runtime, { source: "peers", cacheBytes: () => cacheBudget?.limitBytes ?? Infinity }),
+  );
   const peers = new Peers(runtime, {
     dnsClient,
     transfers,

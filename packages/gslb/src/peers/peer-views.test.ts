@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Simulation } from "@meridian/runtime/sim";
 import type { PersistedPeerView } from "../decide/peer-view.ts";
+import { AddressLimit } from "../resources/address-limit.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 import { PeerViews } from "./peer-views.ts";
 
@@ -226,4 +228,32 @@ test("a peer's link follows its A views through every kind of change", () => {
   made.remove("app.x");
   made.removeZone("web.x");
   assert.deepEqual([link(), link("web.x")], [undefined, undefined]);
+});
+
+test("only the largest hosts lose addresses, and the same ones in any order of the answers", () => {
+  const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: [] });
+  const viewsAfter = (sizes: number[]) => {
+    const made = new PeerViews(
+      new ManualClock(),
+      new MapStore(),
+      new AddressLimit(runtime, { source: "peers", cacheBytes: () => 100 * 256 }),
+    );
+    made.setPeers("x", ["us"]);
+    for (const size of sizes) {
+      const targets = Array.from({ length: size }, (_, index) => `192.0.2.${index}`);
+      made.add(`h${size}.x`, { zone: "x", thresholdSeconds: 0 });
+      made.record({ ...key, host: `h${size}.x` }, { ...fresh, targets }, 1);
+    }
+    return [20, 70, 200].map((size) => made.of(`h${size}.x`)[0]!);
+  };
+  const limited = viewsAfter([20, 70, 200]);
+  assert.deepEqual(
+    limited.map(({ targets, truncatedFrom }) => [targets.length, truncatedFrom]),
+    [
+      [20, undefined],
+      [32, 70],
+      [32, 200],
+    ],
+  );
+  assert.deepEqual(viewsAfter([200, 70, 20]), limited);
 });

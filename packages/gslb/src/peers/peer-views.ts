@@ -14,6 +14,7 @@ import {
 import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { hasSealedPart } from "../protocol/sealed-report.ts";
+import type { AddressLimit } from "../resources/address-limit.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { PeerLinkState } from "../state/cluster-state.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
@@ -32,6 +33,8 @@ interface ViewEntry {
   readonly order: number;
   /** `unreachableSince` on the monotonic clock, so that a wall clock jump does not move the split-brain threshold. */
   readonly unreachableAtMs?: number | undefined;
+  /** The targets of a transferred view before truncation, for when the limit rises. The transferred zone holds them anyway. */
+  readonly allTargets?: readonly string[] | undefined;
 }
 
 /** A view before and after an answer, cached for the next host. */
@@ -86,9 +89,11 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   readonly #counts = new Map<string, Map<string, Record<Reachability, number>>>();
   readonly #clock: ViewsClock;
   readonly #store: PeerViewStore;
+  readonly #limit: AddressLimit | undefined;
 
-  constructor(clock: ViewsClock, store: PeerViewStore) {
+  constructor(clock: ViewsClock, store: PeerViewStore, limit?: AddressLimit) {
     super();
+    this.#limit = limit;
     this.#clock = clock;
     this.#store = store;
   }
@@ -101,7 +106,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
       const stale = [...entry.views].filter(([, { view }]) => !geoTags.includes(view.geoTag));
       for (const [id, { view }] of stale) {
         entry.views.delete(id);
-        this.#count(zone, view, -1);
+        this.#count(entry, view, -1);
         this.#deletePersisted(host, entry, view);
       }
       this.#addMissingViews(host, entry);
@@ -233,9 +238,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
         slot.last.answer = answer;
         const { to, isChange } = slot.last;
         entry.views.set(slot.id, to);
-        if (from.view.state !== to.view.state) {
-          this.#count(zone, from.view, -1);
-          this.#count(zone, to.view, 1);
+        if (isChange) {
+          this.#count(entry, from.view, -1);
+          this.#count(entry, to.view, 1);
         }
         isChanged ||= isChange;
         // Without a threshold, only an earlier run can have stored anything, and the first answer deletes that.
@@ -243,6 +248,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
       }
       if (isChanged) this.emit("change", host);
     }
+    if (this.#limit?.update() === true) this.#applyLimit();
   }
 
   #transition(
@@ -254,7 +260,32 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const view = afterAnswer(before, answer, this.#clock.now());
     const unreachableAtMs =
       view.unreachableSince === undefined ? undefined : (from.unreachableAtMs ?? this.#clock.monotonicMs());
-    return { from, answer, to: { view, order, unreachableAtMs }, isChange: !sameView(from.view, view) };
+    const to = this.#limited({ view, order, unreachableAtMs });
+    return { from, answer, to, isChange: !sameView(from.view, to.view) };
+  }
+
+  /** Returns the same entry if the limit does not change it. A polled view regains addresses only with its next answer. */
+  #limited(entry: ViewEntry): ViewEntry {
+    const all = entry.allTargets ?? entry.view.targets;
+    const targets = this.#limit?.truncate(all) ?? all;
+    if (targets.length === entry.view.targets.length) return entry;
+    const { truncatedFrom = all.length, ...view } = entry.view;
+    return {
+      ...entry,
+      view: { ...view, targets, ...(targets.length < truncatedFrom && { truncatedFrom }) },
+      allTargets: view.hasGslb === undefined ? undefined : all,
+    };
+  }
+
+  #applyLimit(): void {
+    for (const [host, entry] of this.#hosts)
+      for (const [id, before] of entry.views) {
+        const after = this.#limited(before);
+        if (after === before) continue;
+        entry.views.set(id, after);
+        if (entry.thresholdSeconds > 0) this.#persist(host, entry, after.view);
+        this.emit("change", host);
+      }
   }
 
   #addMissingViews(host: string, entry: HostViews): void {
@@ -264,12 +295,10 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
         if (entry.views.has(id)) continue;
         const stored = this.#store.get({ zone: entry.zone, geoTag, host, family });
         const unknown = unknownView(geoTag, family);
-        entry.views.set(id, {
-          view: stored === undefined ? unknown : rememberedView(unknown, stored),
-          order: -1,
-          unreachableAtMs: this.#monotonicOf(stored?.unreachableSince),
-        });
-        this.#count(entry.zone, unknown, 1);
+        const view = stored === undefined ? unknown : rememberedView(unknown, stored);
+        const unreachableAtMs = this.#monotonicOf(stored?.unreachableSince);
+        entry.views.set(id, this.#limited({ view, order: -1, unreachableAtMs }));
+        this.#count(entry, view, 1);
       }
     }
   }
@@ -279,12 +308,15 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return getOrInsert(ofZone, geoTag, () => ({ reachable: 0, unknown: 0, unreachable: 0 }));
   }
 
-  #count(zone: string, { geoTag, family, state }: PeerView, change: 1 | -1): void {
-    if (family === "A") this.#countsOf(zone, geoTag)[reachabilities[state]] += change;
+  #count({ zone, thresholdSeconds, hasReport = false }: HostViews, view: PeerView, change: 1 | -1): void {
+    // The persisted views and the host's standing each keep the addresses too.
+    const copies = 1 + Number(thresholdSeconds > 0) + Number(hasReport);
+    this.#limit?.count(view.truncatedFrom ?? view.targets.length, change * copies);
+    if (view.family === "A") this.#countsOf(zone, view.geoTag)[reachabilities[view.state]] += change;
   }
 
-  #countAll({ zone, views }: HostViews, change: 1 | -1): void {
-    for (const { view } of views.values()) this.#count(zone, view, change);
+  #countAll(entry: HostViews, change: 1 | -1): void {
+    for (const { view } of entry.views.values()) this.#count(entry, view, change);
   }
 
   #confirmed(zone: string, view: PeerView): PeerView {

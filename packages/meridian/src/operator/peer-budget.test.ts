@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readFleet } from "@meridian/gslb";
-import { eventType, ingressType } from "@meridian/kube";
+import { gslbType, readFleet, type Gslb } from "@meridian/gslb";
+import { eventType, findCondition, ingressType } from "@meridian/kube";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
 
 const labels = (name: string, count: number) =>
@@ -130,3 +130,42 @@ test("explain names a peer whose zone is too large to transfer", async () => {
   const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
   assert.match((await fleet.complete(view.host(`app7.${zone}`))).clusters[0]!.problem!, hint);
 });
+
+for (const kind of ["keyed", "keyless"] as const)
+  test(`too many addresses of a ${kind} peer are truncated alike on all replicas, reported and restored`, async () => {
+    const { fleet, setHosts, restart } = await open(
+      { us: kind, eu2: "replica" },
+      { MERIDIAN_BUDGET_CACHE_MIB: "1" },
+    );
+    const ref = { namespace: "demo", name: "app" };
+    const addresses = labels("198.51.100.", 100).join();
+    const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": addresses } } };
+    await fleet.complete(fleet.clusters.get("us")!.client.patch(gslbType, ref, { type: "merge", body }));
+    await fleet.setReady("eu", "app", false);
+    for (const tag of ["eu", "us"]) await setHosts(tag, "app", 50);
+    const expect = async (count: number, reason: string) => {
+      await fleet.pass(70_000);
+      const [first, second] = ["eu", "eu2"].map((tag) =>
+        fleet.clusters
+          .get(tag)!
+          .authority.zone(zone)!
+          .recordSetsOf(`app0.${zone}`)
+          .flatMap(({ data }) => data),
+      );
+      assert.deepEqual([first!.length, first], [count, second]);
+      const { status } = await fleet.complete(fleet.clusters.get("eu")!.client.get<Gslb>(gslbType, ref));
+      assert.equal(findCondition(status?.conditions, "Programmed")?.reason, reason);
+    };
+    await expect(64, "TooManyPeerAddresses");
+    const { client } = fleet.clusters.get("eu")!;
+    const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
+    const problem = view.fleet().problems.find(({ reason }) => reason === "TooManyPeerAddresses");
+    assert.match(problem?.message ?? "", /only 64 of the 100 A records of us/);
+    assert.match(problem?.remedy ?? "", /^Expose fewer addresses/);
+    await restart("eu2");
+    await expect(64, "TooManyPeerAddresses");
+    await setHosts("eu", "app", 10);
+    await setHosts("us", "app", 10);
+    await fleet.pass(60_000);
+    await expect(100, "Programmed");
+  });

@@ -108,15 +108,16 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         message: this.#describe(firstOmitted),
       };
     });
-    return { limitBytes: this.#limitBytes, usedBytes: this.#usedBytes, refused };
+    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes, refused };
   }
 
-  get #limitBytes(): number {
+  /** The size that the caches may have now. */
+  get limitBytes(): number {
     return cacheLimitBytes(this.#options.limits, this.#accounts.heldBytes + this.#peerOnlyBytes);
   }
 
   get #usedBytes(): number {
-    return Math.min(this.#limitBytes, this.#accounts.excessBytes);
+    return Math.min(this.limitBytes, this.#accounts.excessBytes);
   }
 
   /** Sets what the served hosts that only peers declare take of the total budget. */
@@ -272,7 +273,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (bytes !== this.#chargedBytes) this.emit("charge", bytes);
     this.#chargedBytes = bytes;
     if (this.#isOutdated) return;
-    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.#limitBytes) {
+    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.limitBytes) {
       this.#grownBytes = 0;
       return;
     }
@@ -285,7 +286,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#grownBytes = 0;
     const before = this.#cutoffs;
     this.#used = this.#accounts.usedKeys();
-    const limitBytes = this.#limitBytes;
+    const limitBytes = this.limitBytes;
     const namespaces = this.#accounts.namespaces();
     this.#cutoffs = allocateCache(namespaces, { limitBytes, used: this.#used });
     for (const [namespace, { firstOmitted }] of this.#cutoffs)
@@ -350,8 +351,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #describe({ kind, key, isDeleted = false }: Pick<CacheDemand, "kind" | "key" | "isDeleted">): string {
-    const limitText = mebibytesText(this.#limitBytes);
-    const isReduced = this.#limitBytes < this.#options.limits.cacheBytes;
+    const limitText = mebibytesText(this.limitBytes);
+    const isReduced = this.limitBytes < this.#options.limits.cacheBytes;
     const setting = isReduced
       ? "what served hosts leave of MERIDIAN_BUDGET_MIB"
       : "MERIDIAN_BUDGET_CACHE_MIB";

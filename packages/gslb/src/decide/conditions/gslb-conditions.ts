@@ -27,6 +27,7 @@ import { geoReady } from "./geo-ready.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
+import { truncatedPeersMessage } from "./truncated-peers.ts";
 
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;
@@ -323,7 +324,7 @@ function unusedInternalAnswers(
       };
 }
 
-function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
+function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutcome {
   if (snapshot.endpointProblem !== undefined) return outcome("Programmed", "False", snapshot.endpointProblem);
   const { recordRefusals = [] } = snapshot;
   if (recordRefusals.length > 0) {
@@ -335,6 +336,9 @@ function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
       reason: "WriteRefused",
       message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
     });
+  const truncated = truncatedPeersMessage(hosts);
+  if (truncated !== undefined)
+    return outcome("Programmed", "False", { reason: "TooManyPeerAddresses", message: truncated });
   return records === undefined
     ? outcome("Programmed", "False", {
         reason: "NothingToPublish",

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { DnsQueryOptions, Verdict } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { AddressLimit } from "../../resources/address-limit.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import { AddressCache } from "./address-cache.ts";
 import type { AddressLookupState } from "./exposed-addresses.ts";
@@ -17,7 +18,7 @@ interface Families {
 
 const server = { address: "10.0.0.53", port: 53 };
 
-function open(): {
+function open(addressesMax = Infinity): {
   readonly simulation: Simulation;
   readonly cache: AddressCache;
   readonly changed: string[];
@@ -45,7 +46,9 @@ function open(): {
       server,
     };
   };
-  const cache = new AddressCache(simulation.node({ name: "eu", addresses: [] }).runtime, {
+  const { runtime } = simulation.node({ name: "eu", addresses: [] });
+  const cache = new AddressCache(runtime, {
+    limit: new AddressLimit(runtime, { source: "names", cacheBytes: () => 256 * addressesMax }),
     dnsClient: { query },
     servers: () => [server],
     deadlineMs: 2000,
@@ -185,4 +188,58 @@ test("only the newest 1,000 names without subscribers stay cached", async () => 
     [0, 98, 99].map((index) => read(cache, `demo/${index}`, `lb${index}.test`).state),
     ["failed", "pending", "failed"],
   );
+});
+
+test("the largest names lose addresses while their subscribers' copies exceed the limit", async () => {
+  const { simulation, cache, answers, changed } = open(250);
+  for (const size of [10, 100])
+    answers.set(
+      `lb${size}.example.net`,
+      Array.from({ length: size }, (_, index) => `192.0.2.${index}`),
+    );
+  const read = (key: string, size: number) => {
+    const found = cache.reading(key, (lookUp) => lookUp(`lb${size}.example.net`));
+    return found.state === "known" && [found.targets.A.length, found.isTruncated === true];
+  };
+  const readBoth = () => [read("a/small", 10), read("b/large", 100)];
+  readBoth();
+  await simulation.run({ untilMs: 1_000 });
+  const whole = [
+    [10, false],
+    [100, false],
+  ];
+  assert.deepEqual(readBoth(), whole);
+  changed.length = 0;
+  read("b/other", 100);
+  assert.deepEqual(
+    [readBoth(), changed],
+    [
+      [
+        [10, false],
+        [64, true],
+      ],
+      ["b/large", "b/other"],
+    ],
+  );
+  cache.forget("b/other");
+  await simulation.run({ untilMs: 60_000 });
+  assert.deepEqual(read("b/large", 100), [64, true], "the limit rises only after a minute");
+  await simulation.run({ untilMs: 120_000 });
+  assert.deepEqual(readBoth(), whole);
+});
+
+test("large answers slow the lookups of their own namespace only", async () => {
+  const { simulation, cache, answers, changed } = open();
+  const large = Array.from({ length: 1_016 }, (_, index) => `10.0.${index >> 8}.${index & 255}`);
+  for (let index = 0; index < 200; index++)
+    for (const [namespace, addresses] of [
+      ["large", large],
+      ["small", ["192.0.2.1"]],
+    ] as const) {
+      answers.set(`${namespace}${index}.example.net`, addresses);
+      cache.reading(`${namespace}/app${index}`, (lookUp) => lookUp(`${namespace}${index}.example.net`));
+    }
+  await simulation.run({ untilMs: 1_010 });
+  const resolved = (namespace: string) => changed.filter((key) => key.startsWith(namespace)).length;
+  assert.deepEqual([resolved("large"), resolved("small")], [64 + 50, 200]);
 });

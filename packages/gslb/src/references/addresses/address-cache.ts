@@ -2,8 +2,9 @@ import { EventEmitter } from "node:events";
 import type { DnsClient } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
-import type { FamilyTargets } from "../../names/address-family.ts";
+import { addressFamilies, type AddressFamily, type FamilyTargets } from "../../names/address-family.ts";
 import { canonicalName } from "../../names/dns-name.ts";
+import type { AddressLimit } from "../../resources/address-limit.ts";
 import { FairSlots } from "../../tasks/fair-slots.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
@@ -17,12 +18,16 @@ export interface AddressCacheOptions {
   readonly deadlineMs: number;
   readonly periodMs: number;
   readonly tasks: TaskScope;
+  /** Default: all addresses are kept. */
+  readonly limit?: AddressLimit | undefined;
 }
 
 interface Entry {
   readonly name: string;
   readonly keys: Set<string>;
   state: AddressLookupState;
+  /** The number of addresses in the last answers, before truncation. */
+  readonly sizes: Record<AddressFamily, number>;
   isFailing: boolean;
   cancelRefresh?: () => void;
 }
@@ -33,6 +38,8 @@ const refreshMinMs = 5000;
 const lookupsMax = 128;
 /** How many names without subscribers stay cached until their next refresh. */
 const unusedMax = 1_000;
+/** Lookups are paced by the records that they return beyond the usual number, or reading them would take all of the CPU. */
+const pacing = { usualRecords: 16, msPerRecord: 0.02 };
 
 interface AddressCacheEvents {
   /** A name that was read for `key` has been resolved, or has new addresses. */
@@ -52,11 +59,16 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   readonly #unused = new Set<Entry>();
   readonly #slots = new FairSlots<Entry>(lookupsMax);
   readonly #namesOf = new Map<string, ReadonlySet<string>>();
+  /** Counts each name once for the cache, and once for each subscriber, which copies its addresses. */
+  readonly #limit: AddressLimit | undefined;
+  /** When the pause for the last large answer ends, in monotonic milliseconds. */
+  #pacedUntilMs = -Infinity;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressCacheOptions) {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#limit = options.limit;
     options.tasks.signal.addEventListener("abort", () =>
       this.#entries.forEach((entry) => entry.cancelRefresh?.()),
     );
@@ -84,7 +96,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     for (const name of this.#namesOf.get(key) ?? []) {
       const entry = this.#entries.get(name);
       if (entry === undefined || used.has(name)) continue;
-      entry.keys.delete(key);
+      if (entry.keys.delete(key)) this.#count(entry, -1);
       if (entry.keys.size > 0) continue;
       // Otherwise edits could add names to the queue faster than they leave it.
       if (this.#slots.cancel(entry)) this.#evict(entry);
@@ -99,12 +111,23 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     entry.cancelRefresh?.();
     this.#unused.delete(entry);
     this.#entries.delete(entry.name);
+    this.#count(entry, -1);
   }
 
   #lookUp(name: string, key: string): AddressLookupState {
     const present = this.#entries.get(name);
-    const entry: Entry = present ?? { name, keys: new Set(), state: { state: "pending" }, isFailing: false };
-    entry.keys.add(key);
+    const entry: Entry = present ?? {
+      name,
+      keys: new Set(),
+      state: { state: "pending" },
+      sizes: { A: 0, AAAA: 0 },
+      isFailing: false,
+    };
+    if (!entry.keys.has(key)) {
+      entry.keys.add(key);
+      this.#count(entry, 1);
+      this.#updateLimit();
+    }
     this.#unused.delete(entry);
     if (present === undefined) {
       this.#entries.set(name, entry);
@@ -119,6 +142,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
       this.#options.tasks.start("address lookup", async (signal) => {
         using _slot = slot;
         await this.#refresh(entry, signal);
+        await this.#pace(entry, signal);
       }),
     );
   }
@@ -128,14 +152,56 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     const found = await queryAddresses(entry.name, { dnsClient, servers: servers(), deadlineMs, signal });
     const state = merged(entry.state, found);
     this.#logFailure(entry, found, state);
-    if (!deepEqual(state, entry.state)) {
-      entry.state = state;
-      for (const key of entry.keys) this.emit("change", key);
-    }
     if (signal.aborted || this.#entries.get(entry.name) !== entry) return;
+    this.#resize(entry, found);
+    this.#setState(entry, state);
     const freshMs = Math.max(refreshMinMs, found.ttlSeconds * 1000);
     // Not `sleep`: adding a listener to a signal takes time in proportion to those that it has.
     entry.cancelRefresh = this.#runtime.clock.after(Math.min(periodMs, freshMs), () => this.#enqueue(entry));
+  }
+
+  /** Keeps the lookup's slot, so that only namespaces with large answers slow down. */
+  async #pace({ sizes }: Entry, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#runtime;
+    const pauseMs = pacing.msPerRecord * (sizes.A + sizes.AAAA - pacing.usualRecords);
+    if (pauseMs <= 0) return;
+    this.#pacedUntilMs = Math.max(this.#pacedUntilMs, clock.monotonicMs()) + pauseMs;
+    await clock.sleep(this.#pacedUntilMs - clock.monotonicMs(), signal);
+  }
+
+  #count({ sizes }: Entry, copies: number): void {
+    for (const family of addressFamilies) this.#limit?.count(sizes[family], copies);
+  }
+
+  #resize(entry: Entry, found: AddressAnswers): void {
+    const copies = 1 + entry.keys.size;
+    this.#count(entry, -copies);
+    for (const family of addressFamilies) {
+      const answer = found[family];
+      if ("addresses" in answer) entry.sizes[family] = answer.addresses.length;
+    }
+    this.#count(entry, copies);
+    this.#updateLimit();
+  }
+
+  /** After the limit has risen, a name regains addresses with its next lookup. */
+  #updateLimit(): void {
+    if (this.#limit?.update() === true)
+      for (const entry of this.#entries.values()) this.#setState(entry, entry.state);
+  }
+
+  #setState(entry: Entry, found: AddressLookupState): void {
+    const state = this.#limited(found, entry);
+    if (deepEqual(state, entry.state)) return;
+    entry.state = state;
+    for (const key of entry.keys) this.emit("change", key);
+  }
+
+  #limited(state: AddressLookupState, { sizes }: Entry): AddressLookupState {
+    if (state.state !== "known" || this.#limit === undefined) return state;
+    const [A, AAAA] = [this.#limit.truncate(state.targets.A), this.#limit.truncate(state.targets.AAAA)];
+    const isTruncated = A.length < sizes.A || (AAAA.length > 0 && AAAA.length < sizes.AAAA);
+    return isTruncated ? { ...state, targets: { A, AAAA }, isTruncated } : state;
   }
 
   /** Logs the first of a series of failures, with k8gb's message. A name can keep failing for a long time. */

@@ -3,6 +3,7 @@ import { splitList } from "@meridian/runtime";
 import { unsliced } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import {
+  addressFamilies,
   familyOf,
   hasTargets,
   isUnconnectable,
@@ -12,9 +13,11 @@ import {
   type FamilyTargets,
 } from "../../names/address-family.ts";
 import { hostNameProblem } from "../../names/dns-name.ts";
+import { addressLimitRemedy } from "../../resources/address-limit.ts";
 import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
+import { truncatedList } from "../../text/phrases.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 export type AddressLookupState =
@@ -25,6 +28,8 @@ export type AddressLookupState =
       readonly targets: FamilyTargets;
       /** A family whose lookup has never succeeded. Its empty list in `targets` means unknown. */
       readonly unknownFamily?: AddressFamily;
+      /** Whether only some of the addresses fit the memory budget. */
+      readonly isTruncated?: boolean;
     }
   | { readonly state: "failed"; readonly verdict: string };
 
@@ -172,6 +177,8 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
   const problems: string[] = [];
   let unknown: Pick<ExposedOutcome, "unknownFamily"> = {};
   let isPending = false;
+  const truncated: string[] = [];
+  const counts = { A: 0, AAAA: 0 };
   const hostnames = new Map<string, string>();
   const distinct = [...new Set(names)];
   if (distinct.length > namesMax)
@@ -183,10 +190,21 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
     if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
     else if (found.state === "pending") isPending = true;
     else {
-      for (const address of knownAddresses(found).addresses) hostnames.set(address, name);
+      for (const family of addressFamilies)
+        for (const address of found.targets[family])
+          if (hostnames.has(address) || ++counts[family] <= addressesMax) hostnames.set(address, name);
+      if (found.isTruncated === true) truncated.push(name);
       if (found.unknownFamily !== undefined) unknown = { unknownFamily: found.unknownFamily };
     }
   }
+  if (truncated.length > 0)
+    problems.push(
+      `only some of the addresses of ${truncatedList(truncated, 5)} (${source}) are used, because they exceed the memory budget; ${addressLimitRemedy}`,
+    );
+  if (Math.max(counts.A, counts.AAAA) > addressesMax)
+    problems.push(
+      `${source} resolves to over ${addressesMax} addresses of one family, and only the first are used; remove some names`,
+    );
   const addresses = [...plain.A, ...plain.AAAA, ...hostnames.keys()];
   const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
   if (!isPending && addresses.length + problems.length === 0 && names.length > 0)

@@ -1,0 +1,81 @@
+import type { Runtime } from "@meridian/runtime";
+import { includedAddresses } from "./record-cost.ts";
+
+/** The possible limits, largest first. They are far apart, so that the limit rarely changes. */
+const limits = [Infinity, 2048, 1024, 512, 256, 128, 64, 32, 16, 8];
+/** An address also ends up in a Gslb's status and in its DNSEndpoint, so it needs this much of the cache budget. */
+const cacheBytesPerAddress = 256;
+/** A higher limit must fit for this long. Otherwise one flapping host could keep changing the answers of all large ones. */
+const raiseDelayMs = 60_000;
+
+export const addressLimitRemedy =
+  "expose fewer addresses, or raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
+
+export interface AddressLimitOptions {
+  /** Where the addresses come from, for the log. */
+  readonly source: string;
+  /** The cache budget, which the total follows. */
+  readonly cacheBytes: () => number;
+}
+
+/**
+ * Limits the addresses that arrive over DNS, by keeping at most the same number from each record set.
+ *
+ * The limit is the largest with which all sets fit. It depends on their sizes and not on the order of arrival, so replicas
+ * agree on it. Only the largest sets are truncated, and none is emptied, so failovers always apply.
+ */
+export class AddressLimit {
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #options: AddressLimitOptions;
+  /** How many addresses each limit would keep, beyond those that the cost of a host includes. */
+  readonly #totals = limits.map((limit) => ({ limit, addresses: 0 }));
+  #value = Infinity;
+  /** Since when a higher limit has fitted, in monotonic milliseconds. */
+  #fitsSinceMs: number | undefined;
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressLimitOptions) {
+    this.#runtime = runtime;
+    this.#options = options;
+  }
+
+  /** Counts copies of a record set with its full size. A negative number of copies removes them. */
+  count(size: number, copies: number): void {
+    if (size <= includedAddresses) return;
+    for (const total of this.#totals)
+      total.addresses += copies * (Math.min(size, total.limit) - includedAddresses);
+  }
+
+  /** Chooses the limit for the current counts. @returns whether it has changed */
+  update(): boolean {
+    const { clock, log } = this.#runtime;
+    const { source, cacheBytes } = this.#options;
+    const addressesMax = cacheBytes() / cacheBytesPerAddress;
+    const fitting =
+      this.#totals.find(({ addresses }) => addresses <= addressesMax)?.limit ?? includedAddresses;
+    if (fitting > this.#value) {
+      this.#fitsSinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() < this.#fitsSinceMs + raiseDelayMs) return false;
+    }
+    this.#fitsSinceMs = undefined;
+    if (fitting === this.#value) return false;
+    this.#value = fitting;
+    if (fitting === Infinity) log.info("all addresses fit the memory budget again", { source });
+    else
+      log.warn(
+        `addresses exceed the memory budget, so the largest record sets are truncated; ${addressLimitRemedy}`,
+        {
+          source,
+          keptPerSet: fitting,
+        },
+      );
+    return true;
+  }
+
+  /** Keeps both ends of a sorted list, because private addresses tend to fill one of them. Returns the same list if it fits. */
+  truncate(addresses: readonly string[]): readonly string[] {
+    const half = this.#value / 2;
+    return addresses.length <= this.#value
+      ? addresses
+      : [...addresses.slice(0, half), ...addresses.slice(-half)];
+  }
+}
