@@ -228,7 +228,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "WriteRefused",
         "False",
-        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` is left empty.",
+        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` lists one address per host.",
         "Check admission policies, quotas and RBAC permissions. If the request is too large, split the hosts across several Gslbs.",
       ],
     ],

@@ -211,7 +211,11 @@ export class GslbWriter {
       await this.#writeStatus(gslb, plan, signal);
     } catch (error) {
       if (!isWriteRejected(error) || !isTooLarge(error.status.message ?? error.message)) throw error;
-      await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords: {} } }, signal);
+      // Without any address, `meridian status` would report the hosts as unanswered.
+      const healthyRecords = Object.fromEntries(
+        Object.entries(plan.status.healthyRecords).map(([host, addresses]) => [host, addresses.slice(0, 1)]),
+      );
+      await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords } }, signal);
     }
   }
 }

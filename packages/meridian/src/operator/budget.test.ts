@@ -204,8 +204,8 @@ for (const error of [
     assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
   });
 
-test("a status that is too large is written without its healthy records", async () => {
-  const { fleet, cluster, view, setHosts } = await open();
+test("a status that is too large is written with one address per host", async () => {
+  const { fleet, cluster, view, settle } = await open();
   const { client } = cluster();
   const [update, updateStatus] = [client.update.bind(client), client.updateStatus.bind(client)];
   const refuse = () => Promise.reject(requestEntityTooLarge("limit is 3145728"));
@@ -213,10 +213,14 @@ test("a status that is too large is written without its healthy records", async 
     update: (type: ResourceType, object: Gslb, options?: object) =>
       type.kind === "DNSEndpoint" ? refuse() : update(type, object, options),
     updateStatus: (type: ResourceType, object: Gslb) =>
-      Object.keys(object.status?.healthyRecords ?? {}).length > 5 ? refuse() : updateStatus(type, object),
+      Object.values(object.status?.healthyRecords ?? {}).flat().length > 1
+        ? refuse()
+        : updateStatus(type, object),
   });
-  await setHosts("app", 10);
-  await fleet.pass(15_000);
+  const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.7,192.0.2.8" } } };
+  await settle(client.patch(gslbType, ref("app"), { type: "merge", body }));
+  const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref("app")));
+  assert.deepEqual(status?.healthyRecords, { [`app.${zone}`]: ["192.0.2.7"] });
   const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
   assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
 });
