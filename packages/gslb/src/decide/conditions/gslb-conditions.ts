@@ -331,14 +331,15 @@ function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutc
     const message = recordRefusals.map((refusal) => refusal.message).join("; ");
     return outcome("Programmed", "False", { reason: "RecordRefused", message });
   }
+  // This goes before a rejected write, which the same addresses can cause, because it changes the answers.
+  const truncated = truncatedPeersMessage(hosts);
+  if (truncated !== undefined)
+    return outcome("Programmed", "False", { reason: "TooManyPeerAddresses", message: truncated });
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",
       message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
     });
-  const truncated = truncatedPeersMessage(hosts);
-  if (truncated !== undefined)
-    return outcome("Programmed", "False", { reason: "TooManyPeerAddresses", message: truncated });
   return records === undefined
     ? outcome("Programmed", "False", {
         reason: "NothingToPublish",
