@@ -51,6 +51,8 @@ export class PendingVersions<Change> {
     );
     const count = countIn(upToPinned) || countIn(this.#versions);
     if (count === 0) return undefined;
+    // The pin would keep the records of a large change in memory until the next one.
+    if (count >= upToPinned.length) this.#pinned = undefined;
     return this.#versions.splice(0, count, { digest, changes: new Map() }).map(({ changes }) => changes);
   }
 
