@@ -140,13 +140,14 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     get isMuted() {
       return present === "an outdated replica";
     },
-    get budget() {
+    get budgets() {
       const object = { kind: "Gslb", ...metadata, limit: "object", grantedBytes: 0, message: "" } as const;
-      return {
+      const reading = {
         limitBytes: 100,
         usedBytes: present === "a nearly used budget" ? 81 : 80,
         refused: present === "an object over the budget" ? [object] : [],
       };
+      return new Map([["records", reading]]);
     },
     get replicaFaults() {
       return present === "replicas on one node" ? [{ reason: "ReplicasOnOneNode" }] : [];

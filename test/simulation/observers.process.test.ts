@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { eventType, ingressType } from "@meridian/kube";
 import { ObservedFleet, witness, type Layout } from "./observers/observed-fleet.ts";
 import { runObserverSeed, watch } from "./observers/observer-scenario.ts";
 import { runThenReport } from "./run-then-report.ts";
@@ -27,6 +28,47 @@ async function withDeadLoadBalancer(layout: Layout): Promise<ObservedFleet> {
 }
 
 await runThenReport([
+  {
+    name: "an observer that has no memory for a peer's probes abstains, reports that, and resumes when they fit",
+    async run() {
+      const fleet = await ObservedFleet.open(1, {
+        ...witnessed,
+        replicated: ["us"],
+        settings: { us: { MERIDIAN_BUDGET_CACHE_MIB: "1" } },
+      });
+      const { client } = fleet.clusters.get("eu")!;
+      const setHosts = async (length: number) => {
+        const rules = ["app", ...Array.from({ length }, (_, at) => `h${at}`)].map((label) => ({
+          host: `${label}.cloud.example.com`,
+        }));
+        const body = { spec: { rules, defaultBackend: { service: { name: "app", port: { number: 80 } } } } };
+        await fleet.complete(
+          client.patch(ingressType, { namespace: "demo", name: "app" }, { type: "merge", body }),
+        );
+        await fleet.pass(15_000);
+      };
+      const refused = () =>
+        ["us", "us2"].flatMap((replica) =>
+          fleet.clusters
+            .get(replica)!
+            .operator.readings.budgets!.get("outside-probes")!
+            .refused.map(({ name }) => name),
+        );
+      for (const address of fleet.addressesOf("eu")) fleet.block(witness, address);
+      await stays(fleet, `${eu},${us}`, 5_000);
+      await setHosts(200);
+      assert.deepEqual(refused(), ["eu", "eu"]);
+      assert.match(
+        JSON.stringify(await fleet.complete(fleet.clusters.get("us")!.client.list(eventType))),
+        /the addresses of eu are not probed/,
+      );
+      // The witness now decides alone.
+      await stays(fleet, us, 1_000);
+      await setHosts(0);
+      assert.deepEqual(refused(), []);
+      await stays(fleet, `${eu},${us}`, 1_000);
+    },
+  },
   {
     name: "with a witness, a cut link moves no traffic, and neither does losing the witness",
     async run() {

@@ -12,7 +12,7 @@ function bytesOf(annotations: Record<string, string>, { runsChecks = true, label
   const admission = new GslbAdmission(
     { record() {}, release() {}, request: (demand) => void (bytes = demand.bytes) },
     { heldBytesOf: () => 0, release() {} },
-    { peerCount: 1, runsChecks },
+    { peerCount: () => 1, runsChecks },
   );
   const gslb = {
     apiVersion: "k8gb.io/v1beta1",
@@ -42,7 +42,7 @@ test("a Gslb over the budget keeps the addresses of its served hosts only", () =
       request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
     },
     { heldBytesOf: () => 0, release() {} },
-    { peerCount: 1, runsChecks: true },
+    { peerCount: () => 1, runsChecks: true },
   );
   const hosts = [host, `new.${host}`];
   const outcome: ResolvedReference["outcome"] = {
@@ -68,7 +68,7 @@ test("a Gslb whose new health check exceeds the budget does not evict the hosts 
   const admission = new GslbAdmission(
     { record: (demand) => demands.push(demand), release() {}, request: () => undefined },
     { heldBytesOf: () => 0, release() {} },
-    { peerCount: 1, runsChecks: true },
+    { peerCount: () => 1, runsChecks: true },
   );
   for (const [namespace, hosts, addresses] of [
     ["large", 4_500, 1],

@@ -35,14 +35,14 @@ interface GslbRequest extends Requested {
 export class GslbAdmission {
   readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
   readonly #peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">;
-  readonly #peerCount: number;
+  readonly #peerCount: () => number;
   readonly #runsChecks: boolean;
   readonly #addressCounts = new Map<string, number>();
 
   constructor(
     ledger: Pick<BudgetLedger, "record" | "request" | "release">,
     peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">,
-    { peerCount, runsChecks = false }: { readonly peerCount: number; readonly runsChecks?: boolean },
+    { peerCount, runsChecks = false }: { readonly peerCount: () => number; readonly runsChecks?: boolean },
   ) {
     this.#ledger = ledger;
     this.#peerOnly = peerOnly;
@@ -143,7 +143,7 @@ export class GslbAdmission {
     const perHost = policyBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
     return (servers, addressCount) => {
-      const ofHosts = gslbBytes(servers, addressCount, this.#peerCount);
+      const ofHosts = gslbBytes(servers, addressCount, this.#peerCount());
       const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * serviceCountOf(servers));
       const uncheckedBytes = ofHosts + servers.length * perHost;
       const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addressCount - 1);

@@ -13,6 +13,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { CacheBudget } from "./budget/cache-budget.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { backendState } from "../references/backend-state.ts";
 import type { CacheState, ReferenceSource, Selection } from "../references/reference-source.ts";
 import type { SliceSummary } from "../references/service-ports.ts";
@@ -137,6 +138,11 @@ export class ClusterCache implements ReferenceSource {
 
   exposedServices(indexKey: string): readonly string[] {
     return this.#exposure.keysOf(indexKey);
+  }
+
+  /** @param zone in canonical form */
+  zoneDelegation(zone: string): ZoneDelegation | undefined {
+    return this.zones.lister.list().find(({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === zone);
   }
 
   state(kind: ObjectKind): CacheState {

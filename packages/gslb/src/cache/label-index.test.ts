@@ -89,7 +89,7 @@ test("the budget counts each label after the eighth", () => {
   const bytesOf = (count: number) => {
     const labels = Array.from({ length: count }, (_, index) => [`label-${index}`, "x"] as const);
     const object = ingress("shop", "a", Object.fromEntries(labels));
-    return cacheDemandOf(object, new Uint8Array(), { kind: "Ingress", peerCount: 0 }).bytes;
+    return cacheDemandOf(object, new Uint8Array(), "Ingress").bytes;
   };
   assert.deepEqual([0, 8, 9, 32, 33].map(bytesOf), [600, 600, 696, 2_904, 3_000]);
 });

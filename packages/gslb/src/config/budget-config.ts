@@ -12,7 +12,7 @@ export interface BudgetConfig {
   readonly cacheBytes: number;
   /** `MERIDIAN_BUDGET_PEER_MIB`: for the zones that are transferred from one peer. */
   readonly peerBytes: number;
-  /** How many peers the estimate of a host includes. It follows from the settings, so that all replicas use the same. */
+  /** How many peers the estimate of a host includes, unless more are discovered. */
   readonly peerCount: number;
   /** Whether the limits for the total, a namespace and an object all follow the memory limit. */
   readonly hasDefaultLimits?: boolean;
@@ -27,16 +27,20 @@ export interface BudgetReading {
 
 /** An object that is not served in full, or not cached, because of the memory budget. */
 export interface OverBudgetObject {
-  /** `Zone` stands for the hosts of a zone that only peers declare. */
+  /** `Zone` stands for the hosts of a zone that only peers declare. `Peer` and `Addresses` are not Kubernetes kinds either. */
   readonly kind: string;
-  /** Empty for a zone. */
+  /** Empty for those three. */
   readonly namespace: string;
   readonly name: string;
-  /** `object`, `namespace`, `total` or `cache`. */
+  /** `object`, `namespace`, `total`, `cache`, `addresses`, `outside-probes` or `outside-reports`. */
   readonly limit: string;
   /** Names the object, the limit and the remedy. */
   readonly message: string;
 }
+
+/** The remedy for the limits that follow the cache budget. */
+export const raiseCacheLimit =
+  "raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
 
 export const mebibyte: number = 2 ** 20;
 /** What an operator without Gslbs needs. */

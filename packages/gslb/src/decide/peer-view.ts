@@ -38,6 +38,8 @@ export interface PeerView {
   readonly policyTtl?: number;
   /** The `HostReport` that the peer publishes for the host, as TXT data. */
   readonly reportText?: string;
+  /** The length of that report as it was received, if it was shortened to fit the memory budget. */
+  readonly reportTruncatedFrom?: number;
   /** Set once the report's sealed part has been opened. See `withPrivateTargets`. */
   readonly isSealed?: boolean;
   /** The last result in human-readable form, such as `NXDOMAIN` or `SERVFAIL from 192.0.2.1:53`. */
@@ -96,7 +98,15 @@ export function afterAnswer(view: PeerView, answer: PeerAnswer, now: number): Pe
     const { verdict, policyText, policyTtl } = answer;
     const hasGslb = peerHasGslb(answer);
     const reportText = answer.reportText === null ? view.reportText : answer.reportText;
-    const declared = omitUndefined({ hasGslb, carried: hasGslb, policyText, policyTtl, reportText });
+    const reportTruncatedFrom = answer.reportText === null ? view.reportTruncatedFrom : undefined;
+    const declared = omitUndefined({
+      hasGslb,
+      carried: hasGslb,
+      policyText,
+      policyTtl,
+      reportText,
+      reportTruncatedFrom,
+    });
     return { geoTag, family, state, targets, asOf: now, verdict, ...declared };
   }
   return {
@@ -167,6 +177,7 @@ export function sameView(a: PeerView, b: PeerView): boolean {
     a.policyText === b.policyText &&
     a.policyTtl === b.policyTtl &&
     a.reportText === b.reportText &&
+    a.reportTruncatedFrom === b.reportTruncatedFrom &&
     a.truncatedFrom === b.truncatedFrom &&
     a.targets.length === b.targets.length &&
     a.targets.every((target, index) => target === b.targets[index])

@@ -119,19 +119,17 @@ export const fleetMetrics: ScrapedMetrics = {
     },
   },
   meridian_budget_limit_bytes: {
-    help: "The total memory budget (records), and the part of it that the informer caches may use (cache).",
+    help: "The limit of each memory budget: the total (records), the informer caches (cache), and data from DNS (peer-zones, peer-addresses, name-addresses, outside-probes and outside-reports).",
     labelNames: ["budget"],
-    collect({ budget, cacheBudget }, add) {
-      if (budget !== undefined) add({ budget: "records" }, budget.limitBytes);
-      if (cacheBudget !== undefined) add({ budget: "cache" }, cacheBudget.limitBytes);
+    collect({ budgets = [] }, add) {
+      for (const [budget, { limitBytes }] of budgets) add({ budget }, limitBytes);
     },
   },
   meridian_budget_used_bytes: {
-    help: "The estimated memory of what each budget has admitted.",
+    help: "The estimated memory of what each budget has admitted. For peer-zones, that of the largest peer.",
     labelNames: ["budget"],
-    collect({ budget, cacheBudget }, add) {
-      if (budget !== undefined) add({ budget: "records" }, budget.usedBytes);
-      if (cacheBudget !== undefined) add({ budget: "cache" }, cacheBudget.usedBytes);
+    collect({ budgets = [] }, add) {
+      for (const [budget, { usedBytes }] of budgets) add({ budget }, usedBytes);
     },
   },
   meridian_acme_challenges: {

@@ -1,7 +1,7 @@
 import type { Authority } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
-import type { BudgetLedger } from "../budget/budget-ledger.ts";
+import { budgetReadings, type Budgets } from "../budget/budget-readings.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
@@ -29,7 +29,7 @@ import { GslbCounters } from "./gslb-counters.ts";
 import { GslbLog } from "./gslb-log.ts";
 import type { BalancerReadings, PeerReading } from "./metric-sources.ts";
 
-export interface ObservedParts {
+export interface ObservedParts extends Budgets {
   readonly config: Pick<OperatorConfig, "geoTag" | "podNamespace">;
   readonly gslbs: Pick<GslbController, "plans">;
   readonly checks: Pick<HealthChecks, "counts">;
@@ -43,7 +43,6 @@ export interface ObservedParts {
   readonly leadership: Pick<Leadership, "isLeading">;
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
-  readonly budget?: Pick<BudgetLedger, "reading"> | undefined;
   readonly cache?: Pick<ClusterCache, "budget" | "missingCrds">;
   readonly history?: {
     readonly recorder: Pick<HistoryRecorder, "removed">;
@@ -153,11 +152,8 @@ export class Instrumentation implements GslbObserver {
       get replicaFaults() {
         return parts.replicaSurvey?.faults ?? [];
       },
-      get cacheBudget() {
-        return parts.cache?.budget?.reading;
-      },
-      get budget() {
-        return parts.budget?.reading;
+      get budgets() {
+        return budgetReadings(parts);
       },
       get missingCrds() {
         return parts.cache?.missingCrds ?? [];

@@ -62,8 +62,8 @@ export interface BalancerReadings {
   /** Whether this replica drops all queries, because it has no data or a sibling has newer data. */
   readonly isMuted?: boolean;
   /** Absent if memory is not limited. */
-  readonly budget?: BudgetReading | undefined;
-  readonly cacheBudget?: BudgetReading | undefined;
+  /** The memory budgets, by name. */
+  readonly budgets?: ReadonlyMap<string, BudgetReading>;
   /** Only the leader knows them. */
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Yields to the event loop. Call it periodically during a long read. */

@@ -122,12 +122,11 @@ export const perObjectMetrics: Readonly<Record<string, StreamedMetric>> = {
   },
   meridian_budget_refused: {
     type: "gauge",
-    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total or cache. For cache, only the first ignored object of each namespace is listed. The kind Zone stands for hosts that only peers declare.",
+    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total, cache, addresses, outside-probes or outside-reports. For cache, only the first ignored object of each namespace is listed. The kind Zone stands for hosts that only peers declare.",
     labelNames: ["kind", "namespace", "name", "limit"],
-    *samples({ budget, cacheBudget }) {
-      for (const reading of [budget, cacheBudget])
-        for (const { kind, namespace, name, limit } of reading?.refused ?? [])
-          yield [[kind, namespace, name, limit], 1];
+    *samples({ budgets = [] }) {
+      for (const [, { refused }] of budgets)
+        for (const { kind, namespace, name, limit } of refused) yield [[kind, namespace, name, limit], 1];
     },
   },
   meridian_dnsendpoint_refused_names: {

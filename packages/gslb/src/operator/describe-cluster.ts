@@ -1,5 +1,6 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
+import { budgetReadings, type Budgets } from "../budget/budget-readings.ts";
 import type { OverBudgetObject } from "../config/budget-config.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { NameServerTracker } from "../delegation/name-server-tracker.ts";
@@ -20,7 +21,13 @@ export type DescribedOptions = Pick<
 /** The published name of each `PeerContact.mode`. */
 const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
 const overBudgetObjectsMax = 20;
-const refusedKindRanks: Readonly<Record<string, number>> = { Zone: 0, DNSEndpoint: 2, Gslb: 3 };
+const refusedKindRanks: Readonly<Record<string, number>> = {
+  Zone: 0,
+  Addresses: 0,
+  Peer: 2,
+  DNSEndpoint: 2,
+  Gslb: 3,
+};
 
 /**
  * Collects this cluster's state from memory.
@@ -32,12 +39,16 @@ export function describeCluster(
   {
     cache,
     budget,
+    networkBudgets,
     servedZones,
     peers,
     fleet,
     differences,
     nameServers,
-  }: Pick<Sources, "cache" | "budget" | "servedZones" | "peers" | "fleet" | "differences"> & {
+  }: Pick<
+    Sources,
+    "cache" | "budget" | "networkBudgets" | "servedZones" | "peers" | "fleet" | "differences"
+  > & {
     readonly nameServers: NameServerTracker;
   },
   before: ClusterState | undefined,
@@ -65,7 +76,7 @@ export function describeCluster(
       ...omitUndefined({ delegation: nameServers.describe(zone) ?? known?.delegation }),
     };
   });
-  const overBudget = overBudgetObjects({ cache, budget });
+  const overBudget = overBudgetObjects({ cache, budget, networkBudgets });
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -79,14 +90,11 @@ export function describeCluster(
 }
 
 /** Gslbs come last, because their conditions report them too. */
-export function overBudgetObjects({
-  cache,
-  budget,
-}: Pick<Sources, "cache" | "budget">): readonly OverBudgetObject[] {
+export function overBudgetObjects(budgets: Budgets): readonly OverBudgetObject[] {
   const rank = ({ kind, limit }: OverBudgetObject): number =>
     limit === "cache" ? 1 : refusedKindRanks[kind]!;
-  return [cache.budget, budget]
-    .flatMap((each) => each?.reading.refused ?? [])
+  return [...budgetReadings(budgets).values()]
+    .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))
     .slice(0, overBudgetObjectsMax)
     .map(({ kind, namespace, name, limit, message }) => ({ kind, namespace, name, limit, message }));

@@ -21,9 +21,9 @@ import { OutsideChecks } from "../outside/outside-checks.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { ConfigMapPeerViewStore } from "../peers/peer-view-store.ts";
 import { PeerViews } from "../peers/peer-views.ts";
-import { PeerMemory } from "../peers/peer-memory.ts";
 import { Peers } from "../peers/peers.ts";
 import { queryText } from "../peers/query-text.ts";
+import { ViewLimit } from "../peers/view-limit.ts";
 import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { serialsName, SerialStore } from "../publish/serial-store.ts";
@@ -33,7 +33,6 @@ import { Leadership } from "../replicas/leadership.ts";
 import { replicaQuery, type QueryReplica } from "../replicas/query-replica.ts";
 import { drainLabel } from "../reports/drain-object.ts";
 import { failbackLabel } from "../reports/failback-object.ts";
-import { AddressLimit } from "../resources/address-limit.ts";
 import { PeerClocks, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import { PeerReports } from "../reports/peer-reports.ts";
 import { HostStates } from "../standing/host-states.ts";
@@ -41,6 +40,7 @@ import { StandingStore } from "../standing/standing-store.ts";
 import { StandingTracker } from "../standing/standing-tracker.ts";
 import { leaseCandidate } from "../state/leader-lease.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { createNetworkBudgets, type NetworkBudgets } from "./network-budgets.ts";
 import type { OperatorOptions } from "./options.ts";
 
 /** The state that controllers read. A source emits an event when it changes, and knows nothing of its consumers. */
@@ -48,6 +48,7 @@ export interface Sources {
   readonly cache: ClusterCache;
   /** `undefined` if memory is not limited. */
   readonly budget: BudgetLedger | undefined;
+  readonly networkBudgets: NetworkBudgets | undefined;
   readonly endpointAdmission: EndpointAdmission | undefined;
   readonly events: EventRecorder;
   readonly leadership: Leadership;
@@ -97,6 +98,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
   const { deletionGraceSeconds } = config;
   const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget, deletionGraceSeconds });
+  const networkBudgets = createNetworkBudgets(runtime, { config, cache, events });
   const endpointAdmission =
     budget &&
     new EndpointAdmission({
@@ -134,21 +136,19 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   // The edge DNS servers.
   const edgeServers = new EdgeServers(runtime, { servers: config.edgeDnsServers, resolveHost, periodMs });
   const servers = () => edgeServers.endpoints;
-  // The current cache limit depends on the addresses that are served, so following it would make this one oscillate.
-  const limit = new AddressLimit(runtime, {
-    source: "load balancer names",
-    cacheBytes: () => config.budget?.cacheBytes ?? Infinity,
-  });
+  const limit = networkBudgets?.["name-addresses"];
   const addresses = new AddressCache(runtime, { dnsClient, servers, deadlineMs, periodMs, tasks, limit });
 
   // The other clusters.
   const viewStore = new ConfigMapPeerViewStore(runtime, { client, namespace });
-  const views = new PeerViews(
-    runtime.clock,
-    viewStore,
-    new AddressLimit(runtime, { source: "peers", cacheBytes: () => cacheBudget?.limitBytes ?? Infinity }),
-  );
-  const peers = new Peers(runtime, {
+  const viewLimit =
+    networkBudgets &&
+    new ViewLimit(networkBudgets["peer-addresses"], () => ({
+      geoTags: members.geoTags,
+      cipher: peers.cipher,
+    }));
+  const views = new PeerViews(runtime.clock, viewStore, viewLimit);
+  const peers: Peers = new Peers(runtime, {
     dnsClient,
     transfers,
     views,
@@ -163,10 +163,11 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     restartWindowSeconds: config.restartWindowSeconds,
     followsSerial: config.notify,
     requiresAuthentication: config.peerProof === "required",
-    memory: config.budget && new PeerMemory(config.budget.peerBytes),
+    memory: networkBudgets?.["peer-zones"],
   });
   const areDynamic = config.areGeoTagsDynamic;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
+  members.on("change", () => cacheBudget?.setPeerCount(members.peerCount));
   const servedZones = new ServedZones({ peers, members, config });
 
   // Active health checks, from inside and outside this cluster.
@@ -182,6 +183,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     dnsClient,
     transfers,
     deadlineMs,
+    budgets: networkBudgets,
     isWithheld: () => authority.lease?.isOver === true,
     tasks,
   });
@@ -240,6 +242,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   return {
     cache,
     budget,
+    networkBudgets,
     endpointAdmission,
     events,
     leadership,

@@ -1,6 +1,7 @@
 import { WorkSlices } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { areSameLists, type Steps } from "../tasks/steps.ts";
+import type { ReportSummary } from "./decode-report.ts";
 import type { Candidate, ObservedAddress } from "./observer-report.ts";
 import type { PeerProbes } from "./peer-probes.ts";
 import { reportLifetimeMs, type ReportReader, type ReportRequest } from "./report-reader.ts";
@@ -16,6 +17,8 @@ export class ObserverLink {
   /** Absent for a witness, or if checks are off. */
   readonly #probes: PeerProbes | undefined;
   #probeUpdate: Steps | undefined;
+  /** Whether the peer's candidates fitted the budget at the last poll. */
+  #mayProbe = false;
   #isPolling = false;
   #polledAtMs = -Infinity;
   #succeededAtMs: number;
@@ -57,7 +60,7 @@ export class ObserverLink {
     this.#polledAtMs = this.#clock.monotonicMs();
     try {
       const verdicts = this.#probes && (await new WorkSlices(this.#clock).finish(this.#probes.verdicts()));
-      const report = await this.reader.read(request);
+      const report = await this.reader.read(request, this.#mayProbe);
       request.signal.throwIfAborted();
       if (typeof report === "string") return void (this.failure = report);
       const nowMs = this.#clock.monotonicMs();
@@ -66,11 +69,20 @@ export class ObserverLink {
       this.failure = undefined;
       this.#succeededAtMs = nowMs;
       if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = nowMs;
-      this.#probeUpdate = this.#updateProbes(report.candidates, verdicts);
+      const candidates = this.#admit(report);
+      if (candidates === undefined) return;
+      this.#probeUpdate = this.#updateProbes(candidates, verdicts);
       await new WorkSlices(this.#clock).finish(this.#probeUpdate);
     } finally {
       this.#isPolling = false;
     }
+  }
+
+  /** Stops observing the peer if its probes do not fit. @returns the candidates, if they are known and may be probed */
+  #admit(report: ReportSummary): readonly Candidate[] | undefined {
+    this.#mayProbe = this.#probes?.reserve(report.probesBytes) === true;
+    if (!this.#mayProbe) this.stopObserving();
+    return this.reader.candidatesOf(report);
   }
 
   /** @param verdicts those from before the poll */
@@ -91,12 +103,15 @@ export class ObserverLink {
 
   expire(): void {
     this.reader.expire();
-    if (this.isLost) this.stopObserving();
+    if (!this.isLost) return;
+    this.stopObserving();
+    this.#probes?.reserve(0);
   }
 
   stopObserving(): void {
     this.observed = undefined;
     this.#probeUpdate?.return();
     this.#probes?.stop();
+    this.reader.dropCandidates();
   }
 }

@@ -11,10 +11,16 @@ import { witnessName } from "../peers/relay/relay-protocol.ts";
 import type { WitnessState } from "../state/cluster-state.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { reportDecoder, type DecodeReport } from "./decode-report.ts";
 import type { ObserverReport } from "./observer-report.ts";
 import { OwnCandidates } from "./own-candidates.ts";
 import { reportServer } from "./report-server.ts";
-import { pollIntervalsMs, ZoneObserver, type Counterpart } from "./zone-observer.ts";
+import {
+  pollIntervalsMs,
+  ZoneObserver,
+  type Counterpart,
+  type ZoneObserverOptions,
+} from "./zone-observer.ts";
 
 export interface OutsideChecksOptions {
   /** This cluster's geo tag. */
@@ -31,6 +37,8 @@ export interface OutsideChecksOptions {
   readonly deadlineMs: number;
   /** Whether the watchdog has expired, so that the report may be stale. */
   readonly isWithheld: () => boolean;
+  /** Default: memory is not limited. */
+  readonly budgets?: ZoneObserverOptions["budgets"];
   readonly tasks: TaskScope;
 }
 
@@ -49,6 +57,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   readonly #zones = new Map<string, ZoneObserver>();
   readonly #candidates = new OwnCandidates((host) => this.emit("change", host));
   readonly #wakeup = new Wakeup();
+  readonly #decode: DecodeReport;
   #process: string | undefined;
   #isRunning = false;
   /** Whether the observers have had time to report since polling began. Until then, the stored verdicts hold. */
@@ -58,6 +67,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#decode = reportDecoder(runtime.clock);
     this.intercept = reportServer(runtime.clock, (zone) => this.#reportOf(zone));
   }
 
@@ -160,7 +170,16 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     return getOrInsert(
       this.#zones,
       zone,
-      () => new ZoneObserver(zone, { ...this.#options, clock, log, transfers, process, onChange }),
+      () =>
+        new ZoneObserver(zone, {
+          ...this.#options,
+          clock,
+          log,
+          transfers,
+          process,
+          onChange,
+          decode: this.#decode,
+        }),
     );
   }
 

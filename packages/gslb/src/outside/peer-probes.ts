@@ -2,21 +2,35 @@ import type { HealthChecks } from "../checks/health-checks.ts";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
 import { areSameLists, type Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
+import type { ObserverAccount } from "./observer-budget.ts";
 import type { Candidate, ObservedAddress } from "./observer-report.ts";
+
+interface PeerProbesOptions {
+  readonly geoTag: string;
+  readonly zone: string;
+  readonly account?: ObserverAccount | undefined;
+}
 
 /** Probes one peer's candidates in one zone. */
 export class PeerProbes {
   readonly #checks: HealthChecks;
   readonly #geoTag: string;
   readonly #zone: string;
+  readonly #account: ObserverAccount | undefined;
   #candidates: readonly Candidate[] = [];
   /** The keys under which checks may be running. */
   readonly #keys = new Set<string>();
 
-  constructor(checks: HealthChecks, { geoTag, zone }: { readonly geoTag: string; readonly zone: string }) {
+  constructor(checks: HealthChecks, { geoTag, zone, account }: PeerProbesOptions) {
     this.#checks = checks;
     this.#geoTag = geoTag;
     this.#zone = zone;
+    this.#account = account;
+  }
+
+  /** Records the memory that the probes need. @returns whether it fits */
+  reserve(bytes: number): boolean {
+    return this.#account?.request(bytes) ?? true;
   }
 
   /** How long a probe can be in flight. */

@@ -1,14 +1,17 @@
-import { DnsError, WorkSlices, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
+import { DnsError, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
 import type { Clock, Endpoint } from "@meridian/runtime";
 import { serialIn } from "../peers/soa-response.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
-import { parseReportRecords, reportOrigin, type ObserverReport } from "./observer-report.ts";
+import type { DecodedReport, DecodeReport, ReportSummary } from "./decode-report.ts";
+import type { ObserverAccount } from "./observer-budget.ts";
+import { reportOrigin, type Candidate } from "./observer-report.ts";
 
 export interface ReportReaderOptions {
   readonly clock: Clock;
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly transfers: Pick<ZoneTransferClient, "fetchZone">;
   readonly deadlineMs: number;
+  readonly decode: DecodeReport;
 }
 
 export interface ReportRequest {
@@ -28,6 +31,11 @@ const transferTimeoutMs = 5_000;
 const jitterMs = 100;
 /** Enough for a report of the largest size, even if it does not compress. */
 const recordsMax = 3_000;
+/** Replicas usually ask for the same probes, and for the previous and the new ones during a change. */
+const candidateListsMax = 2;
+/** The wait before a report that does not fit is transferred again. */
+const refusalPauseMs = 30_000;
+const overBudget = "its report exceeds the memory budget";
 
 /** Reads the reports of one peer's replicas, or of one witness, for one zone. */
 export class ReportReader {
@@ -39,17 +47,31 @@ export class ReportReader {
   /** By process. */
   readonly #known = new Map<
     string,
-    { readonly serial: number; readonly report: ObserverReport; readAtMs: number }
+    { readonly serial: number; readonly report: ReportSummary; readAtMs: number }
   >();
+  /** By `probesDigest`, oldest first. */
+  readonly #candidates = new Map<string, readonly Candidate[]>();
+  readonly #account: ObserverAccount | undefined;
+  #pausedUntilMs = -Infinity;
 
-  constructor(zone: string, options: ReportReaderOptions) {
+  constructor(zone: string, options: ReportReaderOptions, account: ObserverAccount | undefined) {
+    this.#account = account;
     this.#origin = reportOrigin(zone);
     this.#options = options;
   }
 
   /** The latest report of each process. */
-  get reports(): readonly ObserverReport[] {
+  get reports(): readonly ReportSummary[] {
     return [...this.#known.values()].map(({ report }) => report);
+  }
+
+  /** `undefined` if they are no longer kept. `read` can then transfer them again. */
+  candidatesOf({ probesDigest }: ReportSummary): readonly Candidate[] | undefined {
+    return this.#candidates.get(probesDigest);
+  }
+
+  dropCandidates(): void {
+    this.#candidates.clear();
   }
 
   /** Restarts the lifetime of every report. */
@@ -57,15 +79,17 @@ export class ReportReader {
     for (const known of this.#known.values()) known.readAtMs = this.#options.clock.monotonicMs();
   }
 
-  /** Drops outdated reports. */
+  /** Drops the reports that are outdated, or no longer fit the budget. */
   expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [process, { readAtMs }] of this.#known)
       if (nowMs - readAtMs > reportLifetimeMs) this.#known.delete(process);
+    // A refusal stays reported while the next attempt is made.
+    if (this.#known.size > 0 || nowMs > this.#pausedUntilMs + reportLifetimeMs) this.#applyBudget();
   }
 
   /** Queries the serial, and transfers the report if it is new. @returns the report, or why it cannot be read */
-  async read(request: ReportRequest): Promise<ObserverReport | string> {
+  async read(request: ReportRequest, needsCandidates: boolean): Promise<ReportSummary | string> {
     const { clock, dnsClient, deadlineMs } = this.#options;
     const { servers, key, signal } = request;
     const startMs = clock.monotonicMs();
@@ -84,14 +108,16 @@ export class ReportReader {
     const serial = serialIn(verdict);
     if (verdict.state !== "answered" || serial === undefined)
       return "it uses a different peer key, or does not serve the zone";
+    if (clock.monotonicMs() < this.#pausedUntilMs) return overBudget;
     const known = [...this.#known.values()].find((each) => each.serial === serial);
-    if (known === undefined) return this.#transfer({ ...request, servers: [verdict.server] });
+    if (known === undefined || (needsCandidates && this.candidatesOf(known.report) === undefined))
+      return this.#transfer({ ...request, servers: [verdict.server] });
     known.readAtMs = clock.monotonicMs();
     return known.report;
   }
 
-  async #transfer({ servers, key, signal, geoTag }: ReportRequest): Promise<ObserverReport | string> {
-    const { clock, transfers } = this.#options;
+  async #transfer({ servers, key, signal, geoTag }: ReportRequest): Promise<ReportSummary | string> {
+    const { clock, transfers, decode } = this.#options;
     using abort = new ChildAbort(signal);
     const cancel = clock.after(transferTimeoutMs, () => abort.end());
     const primaries = servers.map((server) => ({ ...server, key }));
@@ -101,12 +127,31 @@ export class ReportReader {
       .finally(cancel);
     signal.throwIfAborted();
     if (result?.kind !== "whole") return "zone transfers over TCP fail";
-    const report = await new WorkSlices(clock).finish(parseReportRecords(result.sets));
+    const report = await decode(result.sets);
+    signal.throwIfAborted();
     if (report === undefined) return "its report is invalid";
     if (report.geoTag !== geoTag)
       return `its address belongs to ${report.geoTag === undefined ? "a witness" : `the cluster ${report.geoTag}`}`;
-    this.#known.set(report.process, { serial: result.soa.serial, report, readAtMs: clock.monotonicMs() });
+    const summary = this.#store(report, result.soa.serial);
+    return this.#applyBudget() ? summary : overBudget;
+  }
+
+  #store({ candidates, ...report }: DecodedReport, serial: number): ReportSummary {
+    this.#known.set(report.process, { serial, report, readAtMs: this.#options.clock.monotonicMs() });
+    if (!this.#candidates.has(report.probesDigest)) this.#candidates.set(report.probesDigest, candidates);
+    if (this.#candidates.size > candidateListsMax)
+      this.#candidates.delete(this.#candidates.keys().next().value!);
     return report;
+  }
+
+  /** Drops all reports unless all fit, because the vote of some replicas can differ from that of all. @returns whether they fit */
+  #applyBudget(): boolean {
+    const bytes = this.reports.reduce((sum, { index }) => sum + index.bytes, 0);
+    if (this.#account?.request(bytes) !== false) return true;
+    this.#known.clear();
+    this.dropCandidates();
+    this.#pausedUntilMs = this.#options.clock.monotonicMs() + refusalPauseMs;
+    return false;
   }
 }
 

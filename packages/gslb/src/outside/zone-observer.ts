@@ -5,9 +5,11 @@ import type { HealthChecks } from "../checks/health-checks.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { ObservationTable, type ZoneReports } from "./observation-table.ts";
+import type { ObserverBudget } from "./observer-budget.ts";
 import { ObserverLink } from "./observer-link.ts";
 import type { Candidate, ObservedCluster, ObserverReport } from "./observer-report.ts";
 import { PeerProbes } from "./peer-probes.ts";
+import { indexReport, type ReportIndex } from "./report-index.ts";
 import { ReportReader, type ReportReaderOptions } from "./report-reader.ts";
 
 /** A peer or witness. */
@@ -27,6 +29,7 @@ export interface ZoneObserverOptions extends ReportReaderOptions {
   readonly process: string;
   readonly log: Logger;
   readonly checks: HealthChecks;
+  readonly budgets?: Readonly<Record<"outside-probes" | "outside-reports", ObserverBudget>> | undefined;
   readonly tasks: TaskScope;
   /** Called for each candidate's host whose observations may have changed. */
   readonly onChange: (host: string) => void;
@@ -43,6 +46,7 @@ export class ZoneObserver {
   /** The failures that were last logged, by counterpart. */
   readonly #logged = new Map<string, string | undefined>();
   #report: ObserverReport;
+  #ownIndex: { readonly report: ObserverReport; readonly index: ReportIndex } | undefined;
   #table = new ObservationTable();
   /** The hosts for which `#table` was compared with the previous one. */
   #comparedHosts: ReadonlySet<string> = new Set();
@@ -75,8 +79,8 @@ export class ZoneObserver {
   poll(counterparts: readonly Counterpart[], key: TsigKey | undefined, onResult: () => void): void {
     for (const name of this.#links.keys())
       if (!counterparts.some((each) => each.name === name)) this.#close(name);
-    const reports = [this.#report, ...[...this.#links.values()].flatMap(({ link }) => link.reader.reports)];
-    const isActive = reports.some(({ candidates }) => candidates.length > 0);
+    const reports = [...this.#links.values()].flatMap(({ link }) => link.reader.reports);
+    const isActive = this.#report.candidates.length > 0 || reports.some(({ probesBytes }) => probesBytes > 0);
     // Timers are not exact, and a poll that is slightly early must not wait for another tick.
     const intervalMs =
       (isActive ? pollIntervalsMs.active : pollIntervalsMs.idle) - pollIntervalsMs.active / 2;
@@ -99,7 +103,7 @@ export class ZoneObserver {
 
   /** Rebuilds the report and the table if their inputs have changed. */
   update(candidates: readonly Candidate[]): void {
-    const { self, isWitness, clock, tasks } = this.#options;
+    const { isWitness, clock, tasks } = this.#options;
     const links = [...this.#links].map(([name, { link }]) => ({ name, link }));
     const reaches = isWitness
       ? links.flatMap(({ name, link }) => (link.isLost ? [] : name.toLowerCase()))
@@ -117,25 +121,26 @@ export class ZoneObserver {
         observed: reachesNothing(observed) ? [] : observed,
       };
     }
-    const reports = new Map([
-      [self, [this.#report]],
-      ...links.map(({ name, link }) => [name, link.reader.reports] as const),
-    ]);
-    const tableInputs = [...reports.values()].flat();
+    const reports = new Map(
+      links.map(({ name, link }) => [name, link.reader.reports.map(({ index }) => index)]),
+    );
+    const tableInputs = [this.#report, ...[...reports.values()].flat()];
     if (this.#tableBuild !== undefined || areSame(tableInputs, this.#tableInputs)) return;
     this.#tableInputs = tableInputs;
-    const steps = (this.#tableBuild = this.#replaceTable(reports, candidates));
+    const steps = (this.#tableBuild = this.#replaceTable(this.#report, reports));
     tasks.start("index observations", () => new WorkSlices(clock).finish(steps));
   }
 
-  *#replaceTable(reports: ZoneReports, candidates: readonly Candidate[]): Steps {
+  *#replaceTable(report: ObserverReport, others: ZoneReports): Steps {
+    const { candidates } = report;
     try {
-      const table = yield* ObservationTable.build(reports);
+      if (this.#ownIndex?.report !== report) this.#ownIndex = { report, index: yield* indexReport(report) };
+      const table = new ObservationTable(new Map([[this.#options.self, [this.#ownIndex.index]], ...others]));
       const changed: string[] = [];
       for (const { host } of candidates) {
         // A new candidate may have been planned with any earlier table.
         const isNew = !this.#comparedHosts.has(host);
-        if (isNew || this.#table.fingerprint(host) !== table.fingerprint(host)) changed.push(host);
+        if (isNew || !table.agreesWith(this.#table, host)) changed.push(host);
         yield;
       }
       this.#table = table;
@@ -170,12 +175,18 @@ export class ZoneObserver {
   }
 
   #open({ name, isWitness }: Counterpart): { readonly link: ObserverLink; readonly tasks: TaskScope } {
-    const { clock, checks, tasks } = this.#options;
+    const { clock, checks, budgets } = this.#options;
+    const zone = this.#zone;
+    const tasks = this.#options.tasks.child();
+    const probeAccount = budgets?.["outside-probes"].open(zone, name, tasks.signal);
+    const reportAccount = budgets?.["outside-reports"].open(zone, name, tasks.signal);
     const probes =
-      isWitness || !checks.isEnabled ? undefined : new PeerProbes(checks, { geoTag: name, zone: this.#zone });
+      isWitness || !checks.isEnabled
+        ? undefined
+        : new PeerProbes(checks, { geoTag: name, zone, account: probeAccount });
     return {
-      link: new ObserverLink(clock, new ReportReader(this.#zone, this.#options), probes),
-      tasks: tasks.child(),
+      link: new ObserverLink(clock, new ReportReader(zone, this.#options, reportAccount), probes),
+      tasks,
     };
   }
 

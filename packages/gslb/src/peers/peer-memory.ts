@@ -1,4 +1,5 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
+import type { BudgetReading } from "../config/budget-config.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
 
@@ -48,6 +49,12 @@ export class PeerMemory {
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
+  }
+
+  /** The usage of the largest peer. One that does not fit is reported by its session. */
+  get reading(): BudgetReading {
+    const sizes = [...this.#accounts].map((account) => this.#peerBytes(account, account.view().bytes));
+    return { limitBytes: this.#limitBytes, usedBytes: Math.max(0, ...sizes), refused: [] };
   }
 
   open(geoTag: string, view: () => TransferredView): ViewMemory {

@@ -5,6 +5,7 @@ import type { PersistedPeerView } from "../decide/peer-view.ts";
 import { AddressLimit } from "../resources/address-limit.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
 import { PeerViews } from "./peer-views.ts";
+import { ViewLimit } from "./view-limit.ts";
 
 /** An in-memory store. */
 class MapStore implements PeerViewStore {
@@ -236,7 +237,10 @@ test("only the largest hosts lose addresses, and the same ones in any order of t
     const made = new PeerViews(
       new ManualClock(),
       new MapStore(),
-      new AddressLimit(runtime, { source: "peers", cacheBytes: () => 100 * 256 }),
+      new ViewLimit(new AddressLimit(runtime, { source: "peers", cacheBytes: () => 100 * 256 }), () => ({
+        geoTags: [],
+        cipher: undefined,
+      })),
     );
     made.setPeers("x", ["us"]);
     for (const size of sizes) {

@@ -14,10 +14,10 @@ import {
 import { addressFamilies, type AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { hasSealedPart } from "../protocol/sealed-report.ts";
-import type { AddressLimit } from "../resources/address-limit.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { PeerLinkState } from "../state/cluster-state.ts";
 import type { PeerViewStore, ViewKey } from "./peer-view-store.ts";
+import type { LimitedView, ViewLimit } from "./view-limit.ts";
 
 interface HostViews {
   readonly zone: string;
@@ -27,14 +27,11 @@ interface HostViews {
   readonly views: Map<string, ViewEntry>;
 }
 
-interface ViewEntry {
-  readonly view: PeerView;
+interface ViewEntry extends LimitedView {
   /** The sequence number of the query whose answer was applied last. */
   readonly order: number;
   /** `unreachableSince` on the monotonic clock, so that a wall clock jump does not move the split-brain threshold. */
   readonly unreachableAtMs?: number | undefined;
-  /** The targets of a transferred view before truncation, for when the limit rises. The transferred zone holds them anyway. */
-  readonly allTargets?: readonly string[] | undefined;
 }
 
 /** A view before and after an answer, cached for the next host. */
@@ -89,9 +86,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   readonly #counts = new Map<string, Map<string, Record<Reachability, number>>>();
   readonly #clock: ViewsClock;
   readonly #store: PeerViewStore;
-  readonly #limit: AddressLimit | undefined;
+  readonly #limit: ViewLimit | undefined;
 
-  constructor(clock: ViewsClock, store: PeerViewStore, limit?: AddressLimit) {
+  constructor(clock: ViewsClock, store: PeerViewStore, limit?: ViewLimit) {
     super();
     this.#limit = limit;
     this.#clock = clock;
@@ -264,17 +261,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return { from, answer, to, isChange: !sameView(from.view, to.view) };
   }
 
-  /** Returns the same entry if the limit does not change it. A polled view regains addresses only with its next answer. */
   #limited(entry: ViewEntry): ViewEntry {
-    const all = entry.allTargets ?? entry.view.targets;
-    const targets = this.#limit?.truncate(all) ?? all;
-    if (targets.length === entry.view.targets.length) return entry;
-    const { truncatedFrom = all.length, ...view } = entry.view;
-    return {
-      ...entry,
-      view: { ...view, targets, ...(targets.length < truncatedFrom && { truncatedFrom }) },
-      allTargets: view.hasGslb === undefined ? undefined : all,
-    };
+    return this.#limit?.apply(entry) ?? entry;
   }
 
   #applyLimit(): void {
@@ -311,7 +299,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   #count({ zone, thresholdSeconds, hasReport = false }: HostViews, view: PeerView, change: 1 | -1): void {
     // The persisted views and the host's standing each keep the addresses too.
     const copies = 1 + Number(thresholdSeconds > 0) + Number(hasReport);
-    this.#limit?.count(view.truncatedFrom ?? view.targets.length, change * copies);
+    this.#limit?.count(view, change * copies);
     if (view.family === "A") this.#countsOf(zone, view.geoTag)[reachabilities[view.state]] += change;
   }
 

@@ -130,7 +130,7 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
       onHost(decided.at(-1)!);
     },
     onRemoveHost: () => removals.push(gslbs.read("tenant/large") !== undefined ? "served" : "withdrawn"),
-    admission: new GslbAdmission(ledger, new PeerOnlyAdmission(ledger, undefined), { peerCount: 0 }),
+    admission: new GslbAdmission(ledger, new PeerOnlyAdmission(ledger, undefined), { peerCount: () => 0 }),
   });
   /** For each host that is no longer tracked, the state of the large Gslb's records. */
   const removals: string[] = [];

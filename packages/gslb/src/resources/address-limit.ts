@@ -1,4 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
+import { raiseCacheLimit, type BudgetReading } from "../config/budget-config.ts";
 import { includedAddresses } from "./record-cost.ts";
 
 /** The possible limits, largest first. They are far apart, so that the limit rarely changes. */
@@ -8,11 +9,10 @@ const cacheBytesPerAddress = 256;
 /** A higher limit must fit for this long. Otherwise one flapping host could keep changing the answers of all large ones. */
 const raiseDelayMs = 60_000;
 
-export const addressLimitRemedy =
-  "expose fewer addresses, or raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
+export const addressLimitRemedy: string = `expose fewer addresses, or ${raiseCacheLimit}`;
 
 export interface AddressLimitOptions {
-  /** Where the addresses come from, for the log. */
+  /** Where the addresses come from, for messages. */
   readonly source: string;
   /** The cache budget, which the total follows. */
   readonly cacheBytes: () => number;
@@ -36,6 +36,26 @@ export class AddressLimit {
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressLimitOptions) {
     this.#runtime = runtime;
     this.#options = options;
+  }
+
+  /** The most addresses that are kept from one record set. */
+  get value(): number {
+    return this.#value;
+  }
+
+  get reading(): BudgetReading {
+    const { source, cacheBytes } = this.#options;
+    const kept = this.#totals.find(({ limit }) => limit === this.#value)?.addresses ?? 0;
+    const message = `the addresses of ${source} exceed the memory budget, so at most ${this.#value} are kept per record set; ${addressLimitRemedy}`;
+    // The limit is only updated by an answer, and none follows if the last large set is removed.
+    const isTruncating = kept < this.#totals[0]!.addresses;
+    return {
+      limitBytes: cacheBytes(),
+      usedBytes: kept * cacheBytesPerAddress,
+      refused: isTruncating
+        ? [{ kind: "Addresses", namespace: "", name: source, limit: "addresses", message }]
+        : [],
+    };
   }
 
   /** Counts copies of a record set with its full size. A negative number of copies removes them. */

@@ -6,6 +6,16 @@ import type { Gslb, GslbServer } from "./gslb.ts";
 export const includedAddresses = 4;
 /** Each Service of each host. */
 export const serviceBytes = 512;
+/** Each peer of each host. */
+export const peerViewBytes = 3_072;
+
+/**
+ * How many peers the estimate of a host includes. Peers join without a change of the settings, which must not displace hosts
+ * that fit. A discovered one therefore counts only what a view with one address and no standing takes: a third.
+ */
+export function countedPeers(configured: number, all: number): number {
+  return configured + Math.max(0, all - configured) / 3;
+}
 
 /** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names and each peer's targets. */
 export function gslbBytes(servers: readonly GslbServer[], addressCount: number, peerCount: number): number {
@@ -13,13 +23,18 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number, 
   const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
   let bytes = 17_408;
   for (const { host = "", services = [] } of servers)
-    bytes += 13_000 + 3 * nameBytes(host) + serviceBytes * services.length + addressBytes + 3_072 * peerCount;
+    bytes +=
+      13_000 +
+      3 * nameBytes(host) +
+      serviceBytes * services.length +
+      addressBytes +
+      Math.round(peerViewBytes * peerCount);
   return bytes;
 }
 
-/** `gslbBytes` for the hosts and addresses in a Gslb's status. */
-export function servedBytes({ status }: Gslb, peerCount: number): number {
-  return gslbBytes(status?.servers ?? [], status?.loadBalancer?.exposedIps?.length ?? 0, peerCount);
+/** `gslbBytes` for the hosts and addresses in a Gslb's status, without peers. */
+export function servedBytes({ status }: Gslb): number {
+  return gslbBytes(status?.servers ?? [], status?.loadBalancer?.exposedIps?.length ?? 0, 0);
 }
 
 /** Counts every ancestor of a name, because the indexes of hosts and ACME challenges can have an entry for each. */

@@ -2,12 +2,16 @@ import { objectKey } from "@meridian/kube";
 import { truncatedList } from "./phrases.ts";
 
 const objectsMax = 5;
+/** No host is refused because of these. */
+const kindsWithoutHosts = ["Addresses", "Peer"];
 
 /** A refused host is not tracked, so the objects that may have it are named instead. `undefined` if there are none. */
 export function overBudgetHint(
   objects: readonly Readonly<Record<"kind" | "namespace" | "name", string>>[] = [],
 ): string | undefined {
-  if (objects.length === 0) return undefined;
-  const names = objects.map((object) => `${object.kind} ${objectKey(object)}`);
+  const names = objects
+    .filter(({ kind }) => !kindsWithoutHosts.includes(kind))
+    .map((object) => `${object.kind} ${objectKey(object)}`);
+  if (names.length === 0) return undefined;
   return `it may belong to an object that exceeds the memory budget: ${truncatedList(names, objectsMax)} (shrink it, or raise the limit that "meridian status" names)`;
 }

@@ -59,7 +59,9 @@ async function open(budget: Record<string, string> = {}) {
         "Accepted",
       )!,
     refused: () =>
-      cluster().operator.readings.budget!.refused.map(({ kind, name, limit }) => `${kind} ${name} ${limit}`),
+      cluster()
+        .operator.readings.budgets!.get("records")!
+        .refused.map(({ kind, name, limit }) => `${kind} ${name} ${limit}`),
     /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
     setHosts: (name: string, count: number) => {
       const rules = [name, ...times(count, (index) => `${name}${index}`)].map((label) => ({

@@ -58,11 +58,13 @@ async function open(budget = {}) {
     restart: async () => fleet.complete((await fleet.restart("eu")).ready),
     refused: () =>
       cluster()
-        .operator.readings.cacheBudget!.refused.map(
-          ({ kind, namespace, name }) => `${kind} ${namespace}/${name}`,
-        )
+        .operator.readings.budgets!.get("cache")!
+        .refused.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`)
         .sort(),
-    refusedGslbs: () => cluster().operator.readings.budget!.refused.map(({ message }) => message),
+    refusedGslbs: () =>
+      cluster()
+        .operator.readings.budgets!.get("records")!
+        .refused.map(({ message }) => message),
     /** Gives `app` more hosts, `app0` and so on. */
     setHosts: (count: number) => {
       const hosts = ["app", ...Array.from({ length: count }, (_, index) => `app${index}`)];

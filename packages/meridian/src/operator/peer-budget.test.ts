@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType, readFleet, type Gslb } from "@meridian/gslb";
+import { gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
 import { eventType, findCondition, ingressType } from "@meridian/kube";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
 
@@ -30,7 +30,10 @@ async function open(
     served: (tag: string, name: string) =>
       labels(name, 200).filter((label) => fleet.answer(tag, label) !== ""),
     refused: (tag: string) =>
-      fleet.clusters.get(tag)!.operator.readings.budget!.refused.map(({ kind, name }) => `${kind} ${name}`),
+      fleet.clusters
+        .get(tag)!
+        .operator.readings.budgets!.get("records")!
+        .refused.map(({ kind, name }) => `${kind} ${name}`),
     restart: async (tag: string) => {
       await fleet.complete((await fleet.restart(tag)).ready);
       await fleet.pass(20_000);
@@ -162,6 +165,10 @@ for (const kind of ["keyed", "keyless"] as const)
     const problem = view.fleet().problems.find(({ reason }) => reason === "TooManyPeerAddresses");
     assert.match(problem?.message ?? "", /only 64 of the 100 A records of us/);
     assert.match(problem?.remedy ?? "", /^Expose fewer addresses/);
+    assert.match(
+      view.fleet().problems.find(({ reason }) => reason === "OverBudget")?.message ?? "",
+      /addresses of peers .* at most 64/,
+    );
     await restart("eu2");
     await expect(64, "TooManyPeerAddresses");
     await setHosts("eu", "app", 10);
@@ -169,3 +176,55 @@ for (const kind of ["keyed", "keyless"] as const)
     await fleet.pass(60_000);
     await expect(100, "Programmed");
   });
+
+for (const kind of ["keyed", "keyless"] as const)
+  test(`the addresses in a ${kind} peer's standings are truncated, still answered when all are down, and restored`, async () => {
+    const { fleet, setHosts } = await open({ us: kind }, { MERIDIAN_BUDGET_CACHE_MIB: "1" });
+    const ref = { namespace: "demo", name: "app" };
+    for (const [tag, addresses] of [
+      ["eu", "192.0.2.1"],
+      ["us", labels("198.51.100.", 100).join()],
+    ] as const) {
+      const annotations = { "k8gb.io/exposed-ip-addresses": addresses, "meridian/when-all-down": "all" };
+      await fleet.complete(
+        fleet.clusters
+          .get(tag)!
+          .client.patch(gslbType, ref, { type: "merge", body: { metadata: { annotations } } }),
+      );
+      await fleet.setReady(tag, "app", false);
+    }
+    const { client, authority } = fleet.clusters.get("eu")!;
+    for (const [hosts, count, message] of [
+      [100, 33, /only some addresses in the standing of us/],
+      [10, 101, /up to date/],
+    ] as const) {
+      for (const tag of ["eu", "us"]) await setHosts(tag, "app", hosts);
+      await fleet.pass(130_000);
+      assert.equal(
+        authority
+          .zone(zone)!
+          .recordSetsOf(`app0.${zone}`)
+          .flatMap(({ data }) => data).length,
+        count,
+      );
+      const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref));
+      assert.match(findCondition(status?.conditions, "Programmed")!.message!, message);
+    }
+  });
+
+test("discovered peers count in the budget from the start, and served hosts stay", async () => {
+  const { fleet, setHosts, served, refused } = await open();
+  await setHosts("eu", "app", 30);
+  const { client } = fleet.clusters.get("eu")!;
+  const [delegation] = (await fleet.complete(client.list(zoneDelegationType))).items;
+  const dnsServers = labels("p", 8).map((tag) => ({
+    name: `gslb-ns-${tag}-cloud.example.com`,
+    address: "10.0.0.9",
+  }));
+  const discovered = { ...delegation!, status: { dnsServers } };
+  await fleet.complete(client.updateStatus(zoneDelegationType, discovered));
+  fleet.kill("eu");
+  await fleet.start("eu", { MERIDIAN_GEO_TAGS: "dynamic", EDGE_DNS_SERVERS: "10.0.0.53" });
+  await setHosts("eu", "app", 45);
+  assert.deepEqual([served("eu", "app").length, refused("eu")], [30, ["Gslb app"]]);
+});

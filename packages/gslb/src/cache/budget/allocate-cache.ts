@@ -32,8 +32,9 @@ export interface ServedGslb {
   readonly uses: readonly string[];
   /** The ordinary size of these objects, which the record budget has already counted. */
   readonly creditBytes: number;
-  /** What its hosts take of the total budget. */
+  /** What its hosts take of the total budget, without the views of peers, whose number can change. */
   readonly heldBytes: number;
+  readonly heldHosts: number;
 }
 
 export interface NamespaceDemand {

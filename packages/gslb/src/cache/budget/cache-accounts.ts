@@ -1,4 +1,5 @@
 import { parseObjectKey } from "@meridian/kube";
+import { peerViewBytes } from "../../resources/record-cost.ts";
 import { excessBytes, type CacheDemand, type NamespaceDemand } from "./allocate-cache.ts";
 
 interface Account {
@@ -14,6 +15,7 @@ export class CacheAccounts {
   #excessBytes = 0;
   #creditBytes = 0;
   #heldBytes = 0;
+  #heldHosts = 0;
 
   /** @param creditBytesMax all credits are reduced in proportion if their sum exceeds this */
   constructor(creditBytesMax: number) {
@@ -26,8 +28,8 @@ export class CacheAccounts {
   }
 
   /** What the hosts of served Gslbs take of the total budget. It includes omitted Gslbs, so that omitting one makes no room. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+  heldBytes(peerCount: number): number {
+    return this.#heldBytes + this.#heldHosts * peerCount * peerViewBytes;
   }
 
   add(demand: CacheDemand): void {
@@ -66,6 +68,7 @@ export class CacheAccounts {
     this.#excessBytes += excessBytes(account);
     this.#creditBytes += creditBytes;
     this.#heldBytes += sign * (demand.served?.heldBytes ?? 0);
+    this.#heldHosts += sign * (demand.served?.heldHosts ?? 0);
     if (sign > 0) account.demands.add(demand);
     else account.demands.delete(demand);
     if (account.demands.size > 0) this.#accounts.set(namespace, account);

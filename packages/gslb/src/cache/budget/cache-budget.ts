@@ -7,6 +7,7 @@ import {
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
+import { countedPeers } from "../../resources/record-cost.ts";
 import { gslbType } from "../../resources/resource-types.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { deletedGslb, type GraceRecord } from "../grace-record.ts";
@@ -85,6 +86,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #used: ReadonlySet<string> = new Set();
   #grownBytes = 0;
   #peerOnlyBytes = 0;
+  #peerCount: number;
   #chargedBytes = 0;
   #isOutdated = false;
 
@@ -92,6 +94,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#peerCount = options.limits.peerCount;
     // A credit comes from a stored status, which may be forged or date from a higher memory limit.
     this.#accounts = new CacheAccounts(options.limits.totalBytes);
   }
@@ -113,7 +116,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** The size that the caches may have now. */
   get limitBytes(): number {
-    return cacheLimitBytes(this.#options.limits, this.#accounts.heldBytes + this.#peerOnlyBytes);
+    return cacheLimitBytes(
+      this.#options.limits,
+      this.#accounts.heldBytes(this.#peerCount) + this.#peerOnlyBytes,
+    );
   }
 
   get #usedBytes(): number {
@@ -127,16 +133,21 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#onChange();
   }
 
+  /** Sets the number of peers, including discovered ones. */
+  setPeerCount(count: number): void {
+    this.#peerCount = countedPeers(this.#options.limits.peerCount, count);
+    this.#onChange();
+  }
+
   /** Creates an informer whose objects count against the budget until it is released. */
   informer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
     if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
-    const context = { kind: options.type.kind, peerCount: this.#options.limits.peerCount };
     const informer = new Informer<T>(this.#runtime, {
       ...options,
       filter: {
         admits: (object, json) =>
           object.metadata.namespace === this.#options.exemptNamespace ||
-          this.#admits(tracked, cacheDemandOf(object, json, context)),
+          this.#admits(tracked, cacheDemandOf(object, json, options.type.kind)),
         onDelete: (key) => this.#forget(tracked, key),
         onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
       },

@@ -4,8 +4,7 @@ import { deletedGslb } from "../grace-record.ts";
 import { cacheDemandOf, deletedDemandOf } from "./cache-cost.ts";
 
 const bytesOf = (kind: string, fields: object) =>
-  cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), { kind, peerCount: 0 })
-    .bytes;
+  cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), kind).bytes;
 const names = (length: number) => Array.from({ length }, (_, at) => `lb${at}.example.net`);
 
 test("load balancer names count from the fifth to the last one that is resolved", () => {
@@ -27,10 +26,7 @@ test("the ports of an EndpointSlice count from the ninth", () => {
 
 test("a numeric key counts as eight more values, unlike other digits", () => {
   const ofJson = (json: string) =>
-    cacheDemandOf({ apiVersion: "v1", kind: "Route", metadata: {} }, Buffer.from(json), {
-      kind: "Route",
-      peerCount: 0,
-    }).bytes;
+    cacheDemandOf({ apiVersion: "v1", kind: "Route", metadata: {} }, Buffer.from(json), "Route").bytes;
   assert.deepEqual(['{"34":""}', '{"v4":"34"}', '{"a":"12:00"}'].map(ofJson), [744, 616, 616]);
 });
 

@@ -21,11 +21,7 @@ const [comma, brace, colon, quote] = [codeOf(","), codeOf("{"), codeOf(":"), cod
 const [zero, nine] = [codeOf("0"), codeOf("9")];
 
 /** Estimates the memory of an object in an informer cache. */
-export function cacheDemandOf(
-  object: KubeObject,
-  json: Uint8Array,
-  { kind, peerCount }: { readonly kind: string; readonly peerCount: number },
-): CacheDemand {
+export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string): CacheDemand {
   const key = objectKey(object.metadata);
   const demand = {
     kind,
@@ -37,7 +33,7 @@ export function cacheDemandOf(
     served: undefined,
   };
   if (kind !== "Gslb") return demand;
-  const served = servedBy(object, peerCount);
+  const served = servedBy(object);
   return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
 }
 
@@ -49,17 +45,21 @@ export function cacheDemandOf(
  */
 export function deletedDemandOf(gslb: Gslb, servedHosts: number | undefined): CacheDemand {
   const json = Buffer.from(JSON.stringify(gslb));
-  const demand = { ...cacheDemandOf(gslb, json, { kind: "Gslb", peerCount: 0 }), isDeleted: true };
+  const demand = { ...cacheDemandOf(gslb, json, "Gslb"), isDeleted: true };
   const { served, bytes } = demand;
   if (served === undefined) return demand;
   // The record has the priority of a served Gslb, because a replica that missed it would keep serving the hosts.
   if (servedHosts === undefined)
-    return { ...demand, served: { uses: [], heldBytes: 0, creditBytes: 0 }, bytes: entryBytes + json.length };
+    return {
+      ...demand,
+      served: { uses: [], heldBytes: 0, heldHosts: 0, creditBytes: 0 },
+      bytes: entryBytes + json.length,
+    };
   if (servedHosts === 0) return { ...demand, served: undefined, bytes: bytes + idleGslbBytes };
   // A terminating or omitted Gslb still has a demand of its own, and its hosts must not count twice.
   return {
     ...demand,
-    served: { ...served, heldBytes: 0, creditBytes: Math.min(creditBytes(servedHosts), bytes) },
+    served: { ...served, heldBytes: 0, heldHosts: 0, creditBytes: Math.min(creditBytes(servedHosts), bytes) },
   };
 }
 
@@ -85,7 +85,7 @@ function followsNumericKey(json: Uint8Array, colonAt: number): boolean {
   return json[at] === quote;
 }
 
-function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
+function servedBy(gslb: Gslb): CacheDemand["served"] {
   const servers = gslb.status?.servers ?? [];
   if (servers.length === 0) return undefined;
   const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
@@ -95,7 +95,8 @@ function servedBy(gslb: Gslb, peerCount: number): CacheDemand["served"] {
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
     creditBytes: creditBytes(servers.length + services.size),
-    heldBytes: servedBytes(gslb, peerCount),
+    heldBytes: servedBytes(gslb),
+    heldHosts: servers.length,
   };
 }
 

@@ -53,6 +53,14 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     ].sort();
   }
 
+  /** The most peers that any zone has. */
+  get peerCount(): number {
+    return Math.max(
+      this.#options.peerGeoTags.length,
+      ...Array.from(this.#found.keys(), (zone) => this.of(zone).length),
+    );
+  }
+
   /** The geo tags of all zones' clusters, including this one, sorted. */
   get geoTags(): readonly string[] {
     const { geoTag, peerGeoTags } = this.#options;
@@ -124,6 +132,8 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   }
 
   forget(zone: string): void {
+    const { peerCount } = this;
     for (const tags of [this.#found, this.#delegated, this.#reported]) tags.delete(canonicalName(zone));
+    if (this.peerCount !== peerCount) this.emit("change", canonicalName(zone));
   }
 }

@@ -4,12 +4,12 @@ import { GslbAdmission } from "../../budget/gslb-admission.ts";
 import { PeerOnlyAdmission } from "../../budget/peer-only-admission.ts";
 import type { TrafficState } from "../../decide/traffic/traffic-state.ts";
 import { ownAddressKey } from "../../delegation/discovery/own-dns-addresses.ts";
-import { canonicalName } from "../../names/dns-name.ts";
 import type { Instrumentation } from "../../observability/instrumentation.ts";
 import { strategyKind } from "../../policy/strategy-table.ts";
 import { GslbController } from "../../reconcile/gslb-controller.ts";
 import { PeerOnlyHosts } from "../../reconcile/peer-only-hosts.ts";
 import { SnapshotBuilder } from "../../reconcile/snapshot-builder.ts";
+import { countedPeers } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { OperatorOptions } from "../options.ts";
@@ -52,8 +52,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     hostStates,
     endpoints: cache.endpoints.lister,
     zones,
-    zoneObject: (zone) =>
-      cache.zones.lister.list().find(({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === zone),
+    zoneObject: (zone) => cache.zoneDelegation(zone),
     admission: peerOnlyAdmission,
     events: inputs.events,
     tasks: inputs.tasks,
@@ -94,7 +93,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     admission:
       peerOnlyAdmission &&
       new GslbAdmission(budget, peerOnlyAdmission, {
-        peerCount: config.budget!.peerCount,
+        peerCount: () => countedPeers(config.budget!.peerCount, members.peerCount),
         runsChecks: inputs.checks.isEnabled,
       }),
     hostStates,

@@ -1,0 +1,22 @@
+import type { BudgetReading } from "../config/budget-config.ts";
+
+interface Budget {
+  readonly reading: BudgetReading;
+}
+
+/** The parts of the operator that have a memory budget. They have none if memory is not limited. */
+export interface Budgets {
+  readonly budget?: Budget | undefined;
+  readonly cache?: { readonly budget: Budget | undefined };
+  readonly networkBudgets?: Readonly<Record<string, Budget>> | undefined;
+}
+
+/** The state of every budget, by its name in metrics. */
+export function budgetReadings({
+  budget,
+  cache,
+  networkBudgets,
+}: Budgets): ReadonlyMap<string, BudgetReading> {
+  const all = Object.entries({ records: budget, cache: cache?.budget, ...networkBudgets });
+  return new Map(all.flatMap(([name, each]) => (each === undefined ? [] : [[name, each.reading]])));
+}

@@ -1,0 +1,94 @@
+import { mebibytesText, raiseCacheLimit, type BudgetReading } from "../config/budget-config.ts";
+
+/** What happens to a peer that does not fit. */
+const effects: Readonly<Record<"outside-probes" | "outside-reports", (peer: string) => string>> = {
+  "outside-probes": (peer) => `the addresses of ${peer} are not probed`,
+  "outside-reports": (peer) => `the observations of ${peer} are ignored`,
+};
+
+export interface ObserverBudgetOptions {
+  readonly limit: keyof typeof effects;
+  /** This cluster's geo tag. */
+  readonly self: string;
+  readonly limitBytes: () => number;
+  /** Called when a peer stops fitting. */
+  readonly onRefused: (zone: string, message: string) => void;
+}
+
+/** The memory for one peer or witness in one zone. */
+export interface ObserverAccount {
+  /** Records what it needs. @returns whether that fits */
+  request(bytes: number): boolean;
+}
+
+interface Demand {
+  readonly peer: string;
+  readonly order: string;
+  bytes: number;
+  /** Why its last request was refused, if it was. */
+  problem?: string | undefined;
+}
+
+/**
+ * Limits memory that checks from outside take for each peer. Peers are admitted in the order of their names, starting
+ * after this cluster's. Each cluster therefore omits different ones, and all keep about the same number of observers.
+ */
+export class ObserverBudget {
+  readonly #options: ObserverBudgetOptions;
+  /** In the order of admission. */
+  #demands: readonly Demand[] = [];
+
+  constructor(options: ObserverBudgetOptions) {
+    this.#options = options;
+  }
+
+  get reading(): BudgetReading {
+    const { limit, limitBytes } = this.#options;
+    const problems = new Map<string, string>();
+    let usedBytes = 0;
+    for (const { peer, bytes, problem } of this.#demands)
+      if (problem === undefined) usedBytes += bytes;
+      else problems.set(peer, problem);
+    const refused = [...problems].map(([name, message]) => ({
+      kind: "Peer",
+      namespace: "",
+      name,
+      limit,
+      message,
+    }));
+    return { limitBytes: limitBytes(), usedBytes, refused };
+  }
+
+  /** Opens an account, which is closed when the signal aborts. */
+  open(zone: string, peer: string, signal: AbortSignal): ObserverAccount {
+    const name = peer.toLowerCase();
+    const wrapsAround = name < this.#options.self.toLowerCase();
+    const demand: Demand = { peer, order: `${Number(wrapsAround)} ${name} ${zone}`, bytes: 0 };
+    this.#demands = [...this.#demands, demand].sort((a, b) => (a.order < b.order ? -1 : 1));
+    signal.addEventListener("abort", () => (this.#demands = this.#demands.filter((each) => each !== demand)));
+    return {
+      request: (bytes) => {
+        const wasRefused = demand.problem !== undefined;
+        demand.bytes = bytes;
+        demand.problem = bytes <= this.#freeBytesFor(demand) ? undefined : this.#describe(zone, peer);
+        if (demand.problem !== undefined && !wasRefused) this.#options.onRefused(zone, demand.problem);
+        return demand.problem === undefined;
+      },
+    };
+  }
+
+  #freeBytesFor(demand: Demand): number {
+    let freeBytes = this.#options.limitBytes();
+    for (const { bytes } of this.#demands.slice(0, this.#demands.indexOf(demand)))
+      if (bytes <= freeBytes) freeBytes -= bytes;
+    return freeBytes;
+  }
+
+  #describe(zone: string, peer: string): string {
+    const { limit, limitBytes } = this.#options;
+    return (
+      `${effects[limit](peer)} for ${zone}, because checks from outside would exceed their budget of ${mebibytesText(limitBytes())}; ` +
+      `check fewer addresses from outside, or ${raiseCacheLimit}`
+    );
+  }
+}
