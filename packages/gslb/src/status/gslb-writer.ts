@@ -34,6 +34,8 @@ export interface PlannedGslb extends LatestPlan {
 interface PendingWrite extends PlannedGslb {
   /** When the write stops waiting for a quiet period, in monotonic milliseconds. */
   readonly dueMs: number;
+  /** When its plan last changed, in monotonic milliseconds. */
+  readonly changedAtMs: number;
   /** Unrecorded events of this and earlier plans. A failover gets an event even if it ended before the write. */
   readonly notes: EventNote[];
 }
@@ -49,6 +51,8 @@ const quietMs = 150;
 const trickleMs = 1_000;
 /** Plans that have waited this long are written at full speed, provided that no Gslb is queued for planning. */
 const waitMsMax = 10_000;
+/** A plan that is still unwritten this long after its last change is held up by other Gslbs' churn, so the workers stop waiting. */
+const starvedMs = 20_000;
 /** How many earlier events are kept for a Gslb that keeps changing while nothing can be written. */
 const earlierNotesMax = 16;
 
@@ -66,6 +70,8 @@ export class GslbWriter {
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
   #quietAtMs = 0;
+  /** No worker waits before this time, because the starved plans are queued behind the others. */
+  #catchUpUntilMs = 0;
   #isDraining = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbWriterOptions) {
@@ -102,9 +108,11 @@ export class GslbWriter {
     const nowMs = this.#runtime.clock.monotonicMs();
     // Most reconciles change nothing, such as after a Pod is added, and a large cluster has a steady stream of them.
     if (changes.needsWrite) this.#quietAtMs = nowMs + quietMs;
-    const { dueMs = nowMs + waitMsMax, notes = [] } = this.#pending.get(key) ?? {};
+    const before = this.#pending.get(key);
+    const { dueMs = nowMs + waitMsMax, notes = [] } = before ?? {};
+    const changedAtMs = before === undefined || changes.needsWrite ? nowMs : before.changedAtMs;
     const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeEvents(changes)];
-    this.#pending.set(key, { dueMs, notes: unrecorded, ...planned });
+    this.#pending.set(key, { dueMs, changedAtMs, notes: unrecorded, ...planned });
     this.controller.enqueue(key);
   }
 
@@ -140,11 +148,13 @@ export class GslbWriter {
   /** Always yields to the event loop, so that thousands of plans that need no write do not delay network I/O. */
   async #waitForQuiet(key: string, signal: AbortSignal): Promise<void> {
     const clock = backgroundClock(this.#runtime.clock);
-    const dueMs = this.#pending.get(key)?.dueMs ?? 0;
+    const { dueMs = 0, changedAtMs = Infinity } = this.#pending.get(key) ?? {};
     const latestMs = clock.monotonicMs() + trickleMs;
+    if (clock.monotonicMs() >= changedAtMs + starvedMs && !this.#rejections.has(key))
+      this.#catchUpUntilMs = latestMs;
     const remainingMs = (): number => {
-      if (this.#isDraining) return 0;
       const nowMs = clock.monotonicMs();
+      if (this.#isDraining || nowMs < this.#catchUpUntilMs) return 0;
       const untilMs = this.#options.isPlanning() ? nowMs + quietMs : Math.min(this.#quietAtMs, dueMs);
       return Math.max(0, Math.round(Math.min(untilMs, latestMs) - nowMs));
     };
