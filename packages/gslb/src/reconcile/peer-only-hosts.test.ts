@@ -498,3 +498,18 @@ test("the hosts of a deleted Gslb count in the budget before the last of them is
   }
   assert.deepEqual([demands.size, demands.has(0), [...hosts.hosts].length], [1, false, many.length]);
 });
+
+test("a failover does not wait for queued hosts that change again with it", async () => {
+  const fixture = openLarge();
+  const touchMany = () => many.forEach((label) => fixture.hosts.touchHost(`${label}.${zone}`));
+  fixture.declare(["app", ...many]);
+  await fixture.advance();
+  serve(fixture, "eu");
+  await fixture.advance();
+  touchMany();
+  await setImmediate();
+  touchMany();
+  serve(fixture, "us", "198.51.100.2");
+  await setImmediate();
+  assert.equal(fixture.answer(), "198.51.100.2");
+});

@@ -79,8 +79,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Local hosts that peers declare, and for which `removeHost` is about to be called. */
   readonly #leaving = new Set<string>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
-  /** The hosts that wait to be planned, and those of them that have changed since the last microtask. */
-  readonly #dirtyHosts = new Set<string>();
+  /** The hosts that wait to be planned, each with the key of the sliced job that will do so, if there is one. */
+  readonly #dirtyHosts = new Map<string, string | undefined>();
+  /** Those that have changed since the last microtask. */
   readonly #touchedHosts = new Set<string>();
   readonly #shared = new SharedValues();
   readonly #timers: KeyTimers;
@@ -239,17 +240,13 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Called when a peer's view of a host changes. Changes are planned together in a microtask. */
   touchHost(host: string): void {
     if (!this.#hosts.has(host)) return;
-    this.#dirtyHosts.add(host);
+    if (!this.#dirtyHosts.has(host)) this.#dirtyHosts.set(host, undefined);
     const isScheduled = this.#touchedHosts.size > 0;
     this.#touchedHosts.add(host);
     if (isScheduled) return;
     this.#options.tasks.start("plan hosts declared by peers", async () => {
       await Promise.resolve();
-      const hosts = [...this.#touchedHosts].filter((each) => this.#dirtyHosts.has(each));
-      this.#touchedHosts.clear();
-      this.#forEach(hosts, (each) => {
-        if (this.#dirtyHosts.delete(each) && this.#hosts.has(each)) this.#planAndStore(each);
-      });
+      this.#planTouched();
     });
   }
 
@@ -311,11 +308,26 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     );
   }
 
-  /** Visits many hosts in slices, and a few at once. */
-  #forEach(hosts: readonly string[], visit: (host: string) => void): void {
+  #planTouched(): void {
+    const touched = [...this.#touchedHosts].filter((host) => this.#dirtyHosts.has(host));
+    this.#touchedHosts.clear();
     const slices = this.#options.slices?.();
-    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return hosts.forEach(visit);
-    slices.start(`peer-only batch ${++this.#batches}`, this.#visitByShard(hosts, visit));
+    const isQueued = (host: string): boolean => slices?.has(this.#dirtyHosts.get(host) ?? "") === true;
+    // Without this filter, hosts that keep changing would queue more and more jobs ahead of all others.
+    const hosts = touched.length <= unslicedHostsMax ? touched : touched.filter((host) => !isQueued(host));
+    const job = this.#forEach(hosts, (host) => {
+      if (this.#dirtyHosts.delete(host) && this.#hosts.has(host)) this.#planAndStore(host);
+    });
+    if (job !== undefined) for (const host of hosts) this.#dirtyHosts.set(host, job);
+  }
+
+  /** Visits many hosts in slices, and a few at once. @returns the key of the sliced job, if any */
+  #forEach(hosts: readonly string[], visit: (host: string) => void): string | undefined {
+    const slices = this.#options.slices?.();
+    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return void hosts.forEach(visit);
+    const job = `peer-only batch ${++this.#batches}`;
+    slices.start(job, this.#visitByShard(hosts, visit));
+    return job;
   }
 
   *#visitByShard(hosts: readonly string[], visit: (host: string) => void): Steps {
