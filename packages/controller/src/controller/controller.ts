@@ -135,6 +135,11 @@ export class Controller {
     this.#queue.addAfter(key, ms, options);
   }
 
+  /** Whether a key waits for a worker. Delayed keys do not count. */
+  isQueued(key: string): boolean {
+    return this.#queue.isReady(key);
+  }
+
   /** Resolves as soon as no key is queued or being reconciled. Delayed keys do not count. */
   idle(): Promise<void> {
     return this.#queue.idle();

@@ -102,6 +102,11 @@ export class WorkQueue {
     return this.#delayed.size;
   }
 
+  /** Whether a key is ready for a worker. Delayed keys do not count. */
+  isReady(key: string): boolean {
+    return this.#ready.has(key);
+  }
+
   /** How long each key in progress has been processed, in milliseconds. */
   runningMs(): readonly number[] {
     const nowMs = this.#clock.monotonicMs();

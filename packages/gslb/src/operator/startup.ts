@@ -168,7 +168,7 @@ async function registerZonesAndHosts(
   viewStore.retainPeers((zone) => parts.members.of(zone));
   peerOnlyHosts.reserve();
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
-  const isCacheComplete = (): boolean => cache.budget?.settle() !== false;
+  const isCacheComplete = cache.budget?.settle() ?? ((): boolean => true);
   if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
   for (const key of cache.endpoints.lister.keys())
     if (!cache.canonicalGslbs.lister.has(key)) parts.endpointAdmission?.reserve(key);
@@ -246,7 +246,7 @@ async function waitForNewHosts(
     const key = gslbs.claims.holder(host);
     return key !== undefined && !cache.endpoints.lister.has(key);
   };
-  const isUnknown = (host: string): boolean => views.of(host).some(({ state }) => state === "unknown");
+  const isUnknown = (host: string): boolean => views.hasUnknown(host);
   let hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
   // A few new Gslbs must not prolong a restart for all the others.
   if (hosts.filter(isNew).length <= hosts.length / 2) return;
@@ -290,11 +290,26 @@ async function waitForFirstPlans(
   const { tasks, cache, geo, gslbs } = parts;
   const { signal } = tasks;
   const inputsLoaded = Promise.all([geo.opened, waitForPeers(runtime, parts, config)]);
-  const planned = inputsLoaded.then(() => gslbs.controller.idle());
+  const planned = inputsLoaded.then(() =>
+    // A namespace that keeps changing can keep the queue from ever becoming empty.
+    Promise.race([gslbs.controller.idle(), waitForFirstViews(runtime, parts).then(() => gslbs.caughtUp())]),
+  );
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, planned);
   // No timeout: planning needs no I/O, and the hosts of a Gslb with neither plan nor DNSEndpoint would get NXDOMAIN.
   for (const key of [...cache.gslbs.lister.keys()])
     await pollUntil(runtime, { signal }, () => !gslbs.awaitsFirstReconcile(key));
+}
+
+/** Waits until every peer has been queried for the hosts that are tracked now. */
+async function waitForFirstViews(
+  runtime: Runtime,
+  { tasks: { signal }, servedZones, views }: OperatorParts,
+): Promise<void> {
+  const hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
+  await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => {
+    while (hosts.length > 0 && !views.hasUnknown(hosts.at(-1)!)) hosts.pop();
+    return hosts.length === 0;
+  });
 }
 
 /** Loads the remaining DNSEndpoints, starts answering, and only then delegates the zones. */
@@ -351,8 +366,8 @@ async function waitForPeers(
       ({ plan: { policy, hosts } }) =>
         delaySecondsOf(policy.policy) !== undefined && hosts.some(({ held }) => held),
     );
-  const outageKnown = gslbs.controller
-    .idle()
+  const outageKnown = gslbs
+    .caughtUp()
     .then(() => fleetReporting.ownOutageKnown(signal))
     .then(() => pollUntil({ clock }, { signal, timeoutMs }, () => !holdsDelayedHost()));
   await Promise.all([

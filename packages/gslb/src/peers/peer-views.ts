@@ -148,6 +148,11 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return this.#hosts.get(host)?.hasReport === true;
   }
 
+  /** Whether a peer has yet to be queried for the host. */
+  hasUnknown(host: string): boolean {
+    return [...(this.#hosts.get(host)?.views.values() ?? [])].some(({ view }) => view.state === "unknown");
+  }
+
   /** Returns one view as it was recorded. Its timestamps are not corrected for confirmations or clock jumps. */
   lastRecorded({ host, family, geoTag }: Omit<ViewKey, "zone">): PeerView | undefined {
     return this.#hosts.get(host)?.views.get(viewId(geoTag, family))?.view;

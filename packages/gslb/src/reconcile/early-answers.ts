@@ -1,3 +1,4 @@
+import type { Clock } from "@meridian/runtime";
 import { replanRecords, type PlanOptions } from "../decide/plan-gslb.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { namespaceOf } from "../tasks/namespace-of.ts";
@@ -23,12 +24,28 @@ export interface EarlyAnswersOptions {
   readonly continueInSlices: (key: string, steps: Steps) => void;
 }
 
+/** Bursts that follow each other for `runMs` are interrupted, or churn at a peer would block all other reconciles. */
+const burstLimit = { runMs: 5_000, pauseMs: 1_000 };
+
 /** Updates the answers of Gslbs that are still in the work queue: a few small ones, or all after a change in the fleet. */
 export class EarlyAnswers {
   readonly #options: EarlyAnswersOptions;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  /** The time spent on bursts since the last gap between them of at least `pauseMs`. */
+  #burstMs = 0;
+  #burstEndedAtMs = -Infinity;
 
-  constructor(options: EarlyAnswersOptions) {
+  constructor(clock: Pick<Clock, "monotonicMs">, options: EarlyAnswersOptions) {
+    this.#clock = clock;
     this.#options = options;
+  }
+
+  get isInBurst(): boolean {
+    return this.#options.order.outdated.isBurst && (this.#burstMs < burstLimit.runMs || this.#hasPaused);
+  }
+
+  get #hasPaused(): boolean {
+    return this.#clock.monotonicMs() >= this.#burstEndedAtMs + burstLimit.pauseMs;
   }
 
   /** Only for a small, served Gslb in a namespace with few changes. For others, the wait is short compared with their own work. */
@@ -49,11 +66,15 @@ export class EarlyAnswers {
   }
 
   /** Serves new answers for all outdated Gslbs. Their reconciles add the statuses, events and logs later. */
-  answerBurst(): Promise<void> {
+  async answerBurst(): Promise<void> {
     const { order, scheduler } = this.#options;
-    return order.outdated.answerAll((key, needsReconcile) =>
+    if (this.#hasPaused) this.#burstMs = 0;
+    const startMs = this.#clock.monotonicMs();
+    await order.outdated.answerAll((key, needsReconcile) =>
       scheduler.run(key, () => this.#answer(key, needsReconcile)),
     );
+    this.#burstEndedAtMs = this.#clock.monotonicMs();
+    this.#burstMs += this.#burstEndedAtMs - startMs;
   }
 
   #answer(key: string, needsReconcile: boolean): void {

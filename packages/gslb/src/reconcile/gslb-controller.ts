@@ -20,6 +20,7 @@ import type { GslbControllerOptions } from "./gslb-controller-options.ts";
 import { GslbReconciler } from "./gslb-reconciler.ts";
 import { HostClaims } from "./host-claims.ts";
 import { PlanSlicing } from "./plan-slicing.ts";
+import { QueueBarriers } from "./queue-barriers.ts";
 import { ReconcileOrder } from "./reconcile-order.ts";
 import { ReconcileScheduler } from "./reconcile-scheduler.ts";
 import { ReferenceIndex } from "./reference-index.ts";
@@ -68,6 +69,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly #reconciler: GslbReconciler;
   readonly #early: EarlyAnswers;
   readonly #order: ReconcileOrder;
+  readonly #barriers = new QueueBarriers();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbControllerOptions) {
     super();
@@ -128,7 +130,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
       writer: this.#writer,
       ingresses: this.#ingresses,
     });
-    this.#early = new EarlyAnswers({
+    this.#early = new EarlyAnswers(runtime.clock, {
       order: this.#order,
       scheduler: this.#scheduler,
       slicing: this.#slicing,
@@ -206,14 +208,24 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return { ended: succeeded + failed, isDue: running + queued > 0 };
   }
 
+  /** Resolves once the queued Gslbs have been reconciled and published. */
+  async caughtUp(): Promise<void> {
+    const queued = (): readonly string[] =>
+      [...this.#options.cache.gslbs.lister.keys()].filter((key) => this.controller.isQueued(key));
+    await this.#barriers.waitFor(queued());
+    // Those reconciles can enqueue others, such as a host's next owner. Health changes since then are not waited for.
+    await this.#barriers.waitFor(queued().filter((key) => !this.#order.outdated.hasLocalChange(key)));
+    this.#scheduler.publishBatch();
+  }
+
   awaitsFirstReconcile(key: string): boolean {
     if (this.#scheduler.hasReconciled(key)) return false;
     return this.controller.counts.queued > 0 && this.#reconciler.activeGslb(key) !== undefined;
   }
 
-  /** Whether many answers are outdated after a change in the fleet. */
+  /** Whether many answers are outdated after a change in the fleet, and go before all other work. */
   get isInBurst(): boolean {
-    return this.#order.outdated.isBurst;
+    return this.#early.isInBurst;
   }
 
   /** The planned records of a Gslb. `undefined` if there are none, in which case the stored DNSEndpoint is served. */
@@ -249,6 +261,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   #schedule(key: string): Promise<void> {
     this.#order.onTaken(key);
+    this.#barriers.onTaken(key);
     return this.#scheduler.run(key, () => this.#reconciler.reconcile(key));
   }
 

@@ -14,6 +14,7 @@ export function controllerFixture(
   runtime: Runtime,
   parts: {
     readonly cached: (key: string) => Gslb;
+    readonly keys?: readonly string[];
     readonly updateStatus: GslbControllerOptions["client"]["updateStatus"];
     readonly onPlan: () => void;
     readonly onDecide?: (host: string) => void;
@@ -24,7 +25,7 @@ export function controllerFixture(
   },
 ): GslbController {
   const cache: GslbControllerOptions["cache"] & SnapshotSources["cache"] = {
-    gslbs: { lister: { get: parts.cached, keys: () => [].values() } },
+    gslbs: { lister: { get: parts.cached, keys: () => (parts.keys ?? []).values() } },
     endpoints: { lister: { get: () => undefined } },
     ingresses: { lister: { get: () => undefined } },
     state: () => ({ is: "complete" }),

@@ -33,10 +33,11 @@ test("an object that gets room during the list that omitted it is listed again",
   const configMaps = budget.informer({ client, type: configMapType, transform: makeRoom });
   tasks.start("configmaps", (signal) => configMaps.run(signal));
   await clock.outcome(configMaps.synced);
-  assert.deepEqual([[...configMaps.lister.keys()], budget.settle()], [["demo/c"], false]);
+  const isComplete = budget.settle();
+  assert.deepEqual([[...configMaps.lister.keys()], isComplete()], [["demo/c"], false]);
   // Only a changed object is transformed again.
   put("ConfigMap", "c", 1);
-  await clock.until(() => budget.settle());
+  await clock.until(isComplete);
   assert.deepEqual([...configMaps.lister.keys()].sort(), ["demo/b", "demo/c"]);
   // It is still unreadable in the middle of the list that brings it back.
   assert.deepEqual([omissions, budget.omission(configMapType, "demo/b")], [[true, true], undefined]);
@@ -92,5 +93,10 @@ test("objects that get room one after another return within seconds, and the oth
     assert.deepEqual([...configMaps.lister.keys()], [next]);
   }
   assert.equal(decoded.has("d"), false);
+  // A start does not wait for an object that gets room later.
+  const wasComplete = budget.settle();
+  truth.remove(configMapType, { namespace: "demo", name: "c" });
+  await clock.advance(100);
+  assert.deepEqual([budget.settle()(), wasComplete()], [false, true]);
   await clock.outcome(tasks.close());
 });

@@ -220,10 +220,26 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return undefined;
   }
 
-  /** Applies pending changes now. @returns whether every object that fits is cached */
-  settle(): boolean {
+  /**
+   * Applies pending changes now.
+   *
+   * @returns a check of whether the objects that fit now are cached. It ignores those that get room later, which may never end.
+   */
+  settle(): () => boolean {
     if (this.#isOutdated) this.#allocate();
-    return [...this.#tracked.values()].every(({ isIncomplete }) => !isIncomplete);
+    const checks = [...this.#tracked.values()]
+      .filter(({ isIncomplete }) => isIncomplete)
+      .map((tracked) => {
+        const isMissing = (key: string): boolean =>
+          this.#hasRoom(tracked, key) && !tracked.informer.lister.has(key);
+        const missing = [...tracked.omitted, ...tracked.returning].filter(isMissing);
+        return () => !missing.some(isMissing);
+      });
+    return () => checks.every((check) => check());
+  }
+
+  #hasRoom({ demands }: Tracked, key: string): boolean {
+    return demands.has(key) && this.#fits(demands.get(key)!);
   }
 
   #admits(tracked: Tracked, demand: CacheDemand): boolean {
@@ -289,7 +305,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       return;
     }
     this.#isOutdated = true;
-    this.#runtime.clock.after(settleMs, () => this.settle());
+    this.#runtime.clock.after(settleMs, () => this.#isOutdated && this.#allocate());
   }
 
   #allocate(): void {
@@ -317,8 +333,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #fetchIfRoom(tracked: Tracked): void {
-    const { isIncomplete, omitted, demands } = tracked;
-    if (!isIncomplete && [...omitted].some((key) => this.#fits(demands.get(key)!)))
+    const { isIncomplete, omitted } = tracked;
+    if (!isIncomplete && [...omitted].some((key) => this.#hasRoom(tracked, key)))
       this.#scheduleFetch(tracked);
   }
 
@@ -337,9 +353,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Never rejects. */
   async #fetchOmitted(tracked: Tracked): Promise<void> {
-    const { informer, demands } = tracked;
+    const { informer } = tracked;
     try {
-      if (!(await informer.fetchOmitted((key) => demands.has(key) && this.#fits(demands.get(key)!)))) return;
+      if (!(await informer.fetchOmitted((key) => this.#hasRoom(tracked, key)))) return;
     } catch (error) {
       tracked.nextFetchAtMs = this.#runtime.clock.monotonicMs() + fetchIntervalMs.min;
       const fields = { kind: informer.type.kind, error };
