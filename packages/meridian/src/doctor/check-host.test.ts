@@ -100,3 +100,9 @@ for (const [name, responses, expected] of cases) {
     assert.equal(results.map(({ status, check }) => `${status} ${check}`).join(), expected);
   });
 }
+
+test("long answers are shortened in the message", () => {
+  const many = Array.from({ length: 200 }, (_, at) => `192.0.2.${at}`);
+  const results = checkHost({ host, responses: [meridian(many), meridian([a])], waitMs: 0 });
+  assert.match(JSON.stringify(results), /: (192\S+ ){16}and 184 more from/);
+});

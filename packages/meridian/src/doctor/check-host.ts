@@ -15,6 +15,7 @@ import { error, passed, skipped, warning, type Result } from "./results.ts";
 
 /** k8gb's default polling interval, plus time for the reconcile. */
 const k8gbPropagationMs = 40_000;
+const shownAddressesMax = 16;
 
 /** The checks `hosts` and `answers`: whether a host has addresses, and the same ones at every name server. */
 export function checkHost(probe: HostProbe): readonly Result[] {
@@ -101,7 +102,8 @@ function checkAgreement({ host, responses, waitMs }: HostProbe): readonly Result
     addressesOf(each.answer).join(" ") || (isNxdomain(each) ? "NXDOMAIN" : "no addresses");
   const answers = groupBy(responses, answerText)
     .map(
-      (group) => `${answerText(group[0])} from ${group.map(({ server }) => serverLabel(server)).join(", ")}`,
+      (group) =>
+        `${shortened(answerText(group[0]))} from ${group.map(({ server }) => serverLabel(server)).join(", ")}`,
     )
     .join("; ");
   const message = `answers still differ after ${waitMs / 1000} s: ${answers}`;
@@ -127,7 +129,14 @@ function replicasDiffer(host: string, { server, answer, otherAnswers = [] }: Hos
     .map((each) => addressesOf(each).join(" ") || "no addresses");
   return error("answers", {
     object: host,
-    message: `the replicas behind ${serverLabel(server)} answer differently: ${[...new Set(answers)].sort().join("; ")}`,
+    message: `the replicas behind ${serverLabel(server)} answer differently: ${[...new Set(answers)].sort().map(shortened).join("; ")}`,
     remedy: "Check that every DNS Pod of that cluster reaches its API server and the other clusters.",
   });
+}
+
+/** A host can have thousands of addresses. */
+function shortened(answerText: string): string {
+  const addresses = answerText.split(" ");
+  const omitted = addresses.length - shownAddressesMax;
+  return omitted > 0 ? `${addresses.slice(0, shownAddressesMax).join(" ")} and ${omitted} more` : answerText;
 }
