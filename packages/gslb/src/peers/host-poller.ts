@@ -7,7 +7,7 @@ import type { AddressFamily } from "../names/address-family.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { pollOrder } from "./poll-order.ts";
 import { PollRound } from "./poll-round.ts";
-import { QueryBatches } from "./query-batches.ts";
+import { QueryBatches, type BusyQueues } from "./query-batches.ts";
 import { queryTargets } from "./query-targets.ts";
 import { lateFraction, maxConsecutiveFailures, probesPerPeriod, spreadFraction } from "./timeouts.ts";
 
@@ -43,6 +43,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly clock: Clock;
   readonly tasks: TaskScope;
+  readonly busyQueues: BusyQueues | undefined;
   /** The peer's DNS servers, in order of preference. */
   readonly servers: () => readonly Endpoint[];
   readonly onServer: (server: Endpoint) => void;
@@ -93,7 +94,7 @@ export class HostPoller {
   readonly #inFlightSinceMs: number[] = [];
   /** The sequence numbers of the running `queryNow` and `queryAll` calls, oldest first. */
   readonly #runningCalls = new Set<number>();
-  /** The latest query per host by those calls, oldest first. */
+  /** The latest query per host while those calls run, oldest first. */
   readonly #latest = new Map<string, HostQuery>();
   /** The hosts that those calls are waiting for. */
   #awaitedHosts = 0;
@@ -107,8 +108,8 @@ export class HostPoller {
   constructor(options: HostPollerOptions) {
     this.#options = options;
     this.#batches = {
-      round: new QueryBatches(options.clock, () => this.#queryDue()),
-      now: new QueryBatches(options.clock, () => this.#startWaiting()),
+      round: new QueryBatches(options.clock, () => this.#queryDue(), options.busyQueues),
+      now: new QueryBatches(options.clock, () => this.#startWaiting(), options.busyQueues),
     };
     options.tasks.signal.addEventListener("abort", () => this.stop());
   }
@@ -156,11 +157,7 @@ export class HostPoller {
         const latest = this.#latest.get(host);
         const isFresh = latest !== undefined && latest.order > order && latest.key === key;
         const pending = isFresh ? latest : this.#query(host, key);
-        if (!isFresh) {
-          this.#batches.now.add(this.#averageRecords);
-          this.#latest.delete(host);
-          this.#latest.set(host, pending);
-        }
+        if (!isFresh) this.#batches.now.add(this.#averageRecords);
         const counted = pending.isResponsive.then(
           (isResponsive) => (consecutiveFailures = isResponsive ? 0 : consecutiveFailures + 1),
         );
@@ -345,12 +342,15 @@ export class HostPoller {
       viewOf: (family) => viewOf(host, family),
       onAnswer: (family, answer) => onAnswer({ host, family, answer, order, key }),
     });
-    return {
+    const pending: HostQuery = {
       order,
       key,
       isResponsive: a.then((isAnswered) => this.#trackResult(isAnswered, { order, sentAtMs })),
       isComplete: Promise.all([a, aaaa]).then((both) => both.every(Boolean)),
     };
+    this.#latest.delete(host);
+    if (this.#runningCalls.size > 0) this.#latest.set(host, pending);
+    return pending;
   }
 
   /** @returns whether the peer is responsive. A failure is ignored if a later query has already been answered. */

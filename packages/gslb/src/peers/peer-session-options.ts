@@ -3,6 +3,7 @@ import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { PeerMemory } from "./peer-memory.ts";
 import type { PeerViews } from "./peer-views.ts";
+import type { BusyQueues } from "./query-batches.ts";
 import type { Relay } from "./relay/relay-client.ts";
 
 /** What all sessions share. */
@@ -43,6 +44,7 @@ export type SessionEvent =
 export interface PeerSessionOptions extends SharedSessionOptions {
   readonly zone: string;
   readonly geoTag: string;
+  readonly busyQueues?: BusyQueues;
   readonly onEvent?: (event: SessionEvent) => void;
   /** The peers of the zone that can be consulted while this one does not answer. Without it, none is. */
   readonly relays?: () => readonly Relay[];

@@ -79,7 +79,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   /** The namespace of the Gslb that owns a host, or "" if there is none. Set when the Gslb controller is created. */
   namespaceOf: (host: string) => string = () => "";
   readonly #hosts = new Map<string, HostViews>();
-  readonly #peers = new Map<string, readonly string[]>();
+  /** The view with which each host of a zone starts, by `viewId`. The hosts share these keys and entries. */
+  readonly #initialViews = new Map<string, ReadonlyMap<string, ViewEntry>>();
   /** When each peer's transferred view was last confirmed to be current, by zone and geo tag. */
   readonly #confirmedAt = new Map<string, number>();
   /** How many hosts have each reachability, by zone and geo tag. Only the views of A records are counted. */
@@ -97,7 +98,12 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
 
   /** Sets a zone's peers. The views of all other clusters are dropped, including their persisted state. */
   setPeers(zone: string, geoTags: readonly string[]): void {
-    this.#peers.set(zone, geoTags);
+    const initial = geoTags.flatMap((geoTag) =>
+      addressFamilies.map(
+        (family) => [viewId(geoTag, family), { view: unknownView(geoTag, family), order: -1 }] as const,
+      ),
+    );
+    this.#initialViews.set(zone, new Map(initial));
     for (const [host, entry] of this.#hosts) {
       if (entry.zone !== zone) continue;
       const stale = [...entry.views].filter(([, { view }]) => !geoTags.includes(view.geoTag));
@@ -112,7 +118,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   removeZone(zone: string): void {
-    this.#peers.delete(zone);
+    this.#initialViews.delete(zone);
     for (const [host, entry] of this.#hosts) if (entry.zone === zone) this.remove(host);
     this.#counts.delete(zone);
   }
@@ -282,17 +288,20 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   #addMissingViews(host: string, entry: HostViews): void {
-    for (const geoTag of this.#peers.get(entry.zone) ?? []) {
-      for (const family of addressFamilies) {
-        const id = viewId(geoTag, family);
-        if (entry.views.has(id)) continue;
-        const stored = this.#store.get({ zone: entry.zone, geoTag, host, family });
-        const unknown = unknownView(geoTag, family);
-        const view = stored === undefined ? unknown : rememberedView(unknown, stored);
-        const unreachableAtMs = this.#monotonicOf(stored?.unreachableSince);
-        entry.views.set(id, this.#limited({ view, order: -1, unreachableAtMs }));
-        this.#count(entry, view, 1);
-      }
+    for (const [id, initial] of this.#initialViews.get(entry.zone) ?? []) {
+      if (entry.views.has(id)) continue;
+      const { geoTag, family } = initial.view;
+      const stored = this.#store.get({ zone: entry.zone, geoTag, host, family });
+      const added =
+        stored === undefined
+          ? initial
+          : this.#limited({
+              ...initial,
+              view: rememberedView(initial.view, stored),
+              unreachableAtMs: this.#monotonicOf(stored.unreachableSince),
+            });
+      entry.views.set(id, added);
+      this.#count(entry, added.view, 1);
     }
   }
 

@@ -7,6 +7,7 @@ import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../na
 import { reportCipher, type ReportCipher } from "../protocol/sealed-report.ts";
 import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
+import type { BusyQueues } from "./query-batches.ts";
 import { witnessName } from "./relay/relay-protocol.ts";
 
 /** The limit on removals that wait for a restarting peer. The memory budget does not count their hosts. */
@@ -39,6 +40,7 @@ export class Peers extends EventEmitter<PeersEvents> {
   >();
   /** Removed hosts that are still tracked, each with a token for its latest removal. */
   readonly #lingering = new Map<string, symbol>();
+  readonly #busyQueues: BusyQueues = new Set();
   #delayedRemovals = 0;
 
   #key: TsigKey | undefined;
@@ -92,6 +94,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     }));
     const session: PeerSession = new PeerSession(this.#runtime, {
       ...shared,
+      busyQueues: this.#busyQueues,
       zone,
       geoTag,
       onEvent: (event) =>

@@ -29,3 +29,23 @@ test("hosts with large responses go in smaller batches, with a pause for each re
   };
   assert.deepEqual([8, 28, 208].map(batchOf), ["12 hosts, 0 ms", "4 hosts, 8 ms", "1 hosts, 20 ms"]);
 });
+
+test("the batches of eight busy peers are together about as large as those of one", () => {
+  const resumes: (() => void)[] = [];
+  const clock = {
+    monotonicMs: () => 0,
+    after: (_ms: number, resume: () => void) => resumes.push(resume),
+  } as unknown as Clock;
+  const busy = new Set<QueryBatches>();
+  let hosts = 0;
+  for (let queue = 0; queue < 16; queue++) {
+    const fill = () => {
+      for (; !batches.isPaused; hosts++) batches.add();
+    };
+    const batches = new QueryBatches(clock, fill, busy);
+    fill();
+  }
+  hosts = 0;
+  for (const resume of resumes.splice(0)) resume();
+  assert.equal(hosts, 32);
+});

@@ -63,6 +63,7 @@ export class ViewFetcher {
       deadlineMs,
       periodMs,
       tasks,
+      busyQueues: options.busyQueues,
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
       hasReport: (host) => options.views.hasReport(host),
