@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
@@ -191,6 +192,55 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     await untilLogged(operator.container, /MERIDIAN_BUDGET_PEER_MIB/);
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
     assert.match(await operator.metrics(), /^meridian_peer_oversized\{.*\} 1$/m);
+  });
+
+  test("the operator truncates 90 MB of standings from polled peers under 128 MiB", async () => {
+    const port = await freePort();
+    const addresses = Array.from(
+      { length: 1_000 },
+      (_, at) => `"address=2001:db8:1111:2222:3333:4444:5555:${1_000 + at}"`,
+    ).join(" ");
+    const reports = Array.from({ length: 300 }, (_, at) => {
+      const host = `h${at}.cloud.example.com`;
+      const hash = createHash("sha256").update(host).digest("hex").slice(0, 32);
+      return `host-${hash}.--cluster._localtargets TXT "host=${host}" ${addresses}\n`;
+    });
+    await writeFile(
+      `${folder}/reports.zone`,
+      `$ORIGIN cloud.example.com.\n${zoneHead}* A 192.0.2.2\n${reports.join("")}`,
+    );
+    await using _peer = await ChildServer.start(
+      [
+        ...meridianCommand,
+        "dns",
+        `--zone-file=${folder}/reports.zone`,
+        `--listen=${server}:${port}`,
+        "--no-rate-limit",
+      ],
+      /^Serving/m,
+    );
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await cluster.kubectl("-n e2e annotate gslbs.k8gb.io web meridian/when-all-down=all");
+    await setHosts(cluster, 300);
+    const peers = "abcdef".split("");
+    await using operator = await cluster.startOperator({
+      memoryLimitBytes: 128 * 2 ** 20,
+      args: [`--peers=${peers.map((tag) => `${tag}=${server}:${port}`).join()}`],
+      env: { EXT_GSLB_CLUSTERS_GEO_TAGS: peers.join() },
+    });
+    await eventually(
+      "all peers have been polled",
+      async () => {
+        const conditions = await cluster.kubectl(
+          "-n e2e get gslbs.k8gb.io web -o jsonpath={.status.conditions}",
+        );
+        assert.match(conditions, /300 hosts are affected.*all peers are reachable/);
+      },
+      { withinMs: 120_000 },
+    );
+    await operator.untilAnswered("localtargets-h299.cloud.example.com", ["192.0.2.1"]);
+    assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="Addresses".*\} 1$/m);
   });
 
   test("the operator refuses a Gslb with too many hosts, and keeps its served host after a restart", async () => {

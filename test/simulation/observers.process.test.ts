@@ -60,7 +60,7 @@ await runThenReport([
       assert.deepEqual(refused(), ["eu", "eu"]);
       assert.match(
         JSON.stringify(await fleet.complete(fleet.clusters.get("us")!.client.list(eventType))),
-        /the addresses of eu are not probed/,
+        /does not probe the addresses of eu/,
       );
       // The witness now decides alone.
       await stays(fleet, us, 1_000);

@@ -145,16 +145,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Meridian has used over 80% of its memory budget
-          description: New hosts and records will soon be refused. Raise the container's memory limit.
+          summary: Meridian has used over 80% of its memory budget for {{ $labels.budget }}
+          description: Further data of that kind will soon be refused. Raise the container's memory limit.
           runbook_url: "docs/runbook.md#meridianbudgetnearlyused"
       - alert: MeridianOverBudget
         expr: meridian_budget_refused == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.kind }} {{ $labels.name }} exceeds Meridian's memory budget"
-          description: It is ignored, or some of its names are not served. Run meridian status for the limit and the remedy.
+          summary: "Meridian's memory budget is exceeded by {{ $labels.name }} ({{ $labels.kind }})"
+          description: Names, addresses or health checks are left out. Run meridian status for the limit and the remedy.
           runbook_url: "docs/runbook.md#meridianoverbudget"
       - alert: MeridianReplicaFault
         expr: meridian_operator_replica_faults > 0

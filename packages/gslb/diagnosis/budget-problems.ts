@@ -18,6 +18,6 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
 function shrinkAdvice(kind: string, limit: string): string {
   if (limit === "cache") return "Delete or shrink objects in that namespace";
   if (kind === "Addresses") return "Expose fewer addresses";
-  if (kind === "Peer") return "Check fewer addresses from outside";
+  if (kind === "Peer") return "Check fewer of the peers' addresses from outside";
   return kind === "Zone" ? "Remove hosts from the peers" : "Remove names from the DNSEndpoint";
 }

@@ -46,7 +46,7 @@ export type {
   ReplicaFault,
   ZoneState,
 } from "./state/cluster-state.ts";
-export type { OverBudgetObject } from "./config/budget-config.ts";
+export type { OverBudgetObject } from "./resources/budget-reading.ts";
 export { parseDecisions } from "./status/decision-annotation.ts";
 export type { Unreadable } from "./resources/stored-json.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";

@@ -2,13 +2,8 @@ import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
-import {
-  mebibyte,
-  mebibytesText,
-  memoryLimitFor,
-  type BudgetReading,
-  type OverBudgetObject,
-} from "../config/budget-config.ts";
+import { mebibyte, mebibytesText, memoryLimitFor } from "../config/budget-config.ts";
+import type { BudgetReading, OverBudgetObject } from "../resources/budget-reading.ts";
 import {
   allocate,
   byAge,

@@ -1,4 +1,4 @@
-import type { BudgetReading } from "../config/budget-config.ts";
+import type { BudgetReading } from "../resources/budget-reading.ts";
 
 interface Budget {
   readonly reading: BudgetReading;

@@ -1,7 +1,7 @@
 import type { Zone } from "@meridian/dns";
 import { findCondition, parseObjectKey } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
-import type { OverBudgetObject } from "../config/budget-config.ts";
+import type { OverBudgetObject } from "../resources/budget-reading.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { explainHost } from "../decide/explain-host.ts";
 import { peerOnlyText, type Explanation, type ExplainedPeer } from "../decide/explanation.ts";

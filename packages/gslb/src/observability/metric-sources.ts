@@ -1,4 +1,4 @@
-import type { BudgetReading } from "../config/budget-config.ts";
+import type { BudgetReading } from "../resources/budget-reading.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { PeerDifference } from "../decide/difference.ts";
@@ -61,7 +61,6 @@ export interface BalancerReadings {
   readonly hasLostApiServer?: boolean;
   /** Whether this replica drops all queries, because it has no data or a sibling has newer data. */
   readonly isMuted?: boolean;
-  /** Absent if memory is not limited. */
   /** The memory budgets, by name. */
   readonly budgets?: ReadonlyMap<string, BudgetReading>;
   /** Only the leader knows them. */

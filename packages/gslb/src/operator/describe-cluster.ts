@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
 import { budgetReadings, type Budgets } from "../budget/budget-readings.ts";
-import type { OverBudgetObject } from "../config/budget-config.ts";
+import type { OverBudgetObject } from "../resources/budget-reading.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { NameServerTracker } from "../delegation/name-server-tracker.ts";
 import { canonicalName } from "../names/dns-name.ts";

@@ -5,10 +5,11 @@ import type { Steps } from "../tasks/steps.ts";
 import { parseReportRecords, type Candidate, type ObserverReport } from "./observer-report.ts";
 import { indexReport, type ReportIndex } from "./report-index.ts";
 
-/** What is kept of a report, apart from its candidates. */
+/** The part of a report that is always kept. */
 export interface ReportSummary extends Pick<ObserverReport, "process"> {
   readonly geoTag: ObserverReport["geoTag"];
   readonly reaches: ObserverReport["reaches"];
+  /** The verdicts on this cluster, and the reporting cluster's own failures. */
   readonly index: ReportIndex;
   /** Equal for reports that ask for the same probes. */
   readonly probesDigest: string;
@@ -18,6 +19,8 @@ export interface ReportSummary extends Pick<ObserverReport, "process"> {
 
 export interface DecodedReport extends ReportSummary {
   readonly candidates: readonly Candidate[];
+  /** The verdicts on third clusters. They only tell sooner that no address would remain after a withdrawal. */
+  readonly others: ReportIndex;
 }
 
 /** `undefined` if the report is invalid. */
@@ -31,10 +34,11 @@ const probeBytes = 1_500;
 const smallReportRecords = 2;
 
 /** Decodes large reports one at a time, because each briefly takes megabytes, and an outage changes them all at once. */
-export function reportDecoder(clock: Clock): DecodeReport {
+export function reportDecoder(clock: Clock, self: string): DecodeReport {
   let queue: Promise<unknown> = Promise.resolve();
   return (sets) => {
-    const run = (): ReturnType<DecodeReport> => new WorkSlices(clock).finish(decode(sets));
+    const run = (): ReturnType<DecodeReport> =>
+      new WorkSlices(clock).finish(decode(sets, self.toLowerCase()));
     if (sets.filter(({ type }) => type === "TXT").length <= smallReportRecords) return run();
     const decoded = queue.then(run);
     queue = decoded.then(ignore, ignore);
@@ -44,12 +48,19 @@ export function reportDecoder(clock: Clock): DecodeReport {
 
 function ignore(): void {}
 
-function* decode(sets: readonly RecordSet[]): Steps<DecodedReport | undefined> {
+function* decode(sets: readonly RecordSet[], self: string): Steps<DecodedReport | undefined> {
   const report = yield* parseReportRecords(sets);
   if (report === undefined) return undefined;
   const { process, geoTag, reaches, candidates } = report;
-  const index = yield* indexReport(report);
-  return { process, geoTag, reaches, candidates, index, ...(yield* summarizeProbes(candidates)) };
+  const index = yield* indexReport({
+    candidates,
+    observed: report.observed.filter((each) => each.geoTag === self),
+  });
+  const others = yield* indexReport({
+    candidates: [],
+    observed: report.observed.filter((each) => each.geoTag !== self && each.geoTag !== geoTag),
+  });
+  return { process, geoTag, reaches, candidates, index, others, ...(yield* summarizeProbes(candidates)) };
 }
 
 function* summarizeProbes(

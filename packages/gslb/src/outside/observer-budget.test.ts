@@ -25,9 +25,9 @@ function open(self: string, peers: readonly string[]) {
 }
 
 test("every cluster keeps the same number of observers, in any order of the requests", () => {
-  for (const tags of [[..."abcde"], [..."edcba"]])
+  for (const tags of ["abcde".split(""), "edcba".split("")])
     assert.deepEqual(
-      [..."abcde"].map((self) =>
+      "abcde".split("").map((self) =>
         open(
           self,
           tags.filter((tag) => tag !== self),
@@ -38,7 +38,7 @@ test("every cluster keeps the same number of observers, in any order of the requ
 });
 
 test("a refused peer is reported once, and admitted when another is removed", () => {
-  const { budget, links, warnings, admitted } = open("a", [..."bcd"]);
+  const { budget, links, warnings, admitted } = open("a", "bcd".split(""));
   assert.deepEqual([admitted(), warnings.length, budget.reading.usedBytes], ["bc", 1, 20]);
   assert.deepEqual(
     budget.reading.refused.map(({ name }) => name),

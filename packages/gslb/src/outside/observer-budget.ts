@@ -1,9 +1,10 @@
-import { mebibytesText, raiseCacheLimit, type BudgetReading } from "../config/budget-config.ts";
+import { mebibytesText } from "../config/budget-config.ts";
+import { raiseCacheLimit, type BudgetReading } from "../resources/budget-reading.ts";
 
 /** What happens to a peer that does not fit. */
 const effects: Readonly<Record<"outside-probes" | "outside-reports", (peer: string) => string>> = {
-  "outside-probes": (peer) => `the addresses of ${peer} are not probed`,
-  "outside-reports": (peer) => `the observations of ${peer} are ignored`,
+  "outside-probes": (peer) => `does not probe the addresses of ${peer}`,
+  "outside-reports": (peer) => `ignores what ${peer} observes of other clusters`,
 };
 
 export interface ObserverBudgetOptions {
@@ -86,9 +87,10 @@ export class ObserverBudget {
 
   #describe(zone: string, peer: string): string {
     const { limit, limitBytes } = this.#options;
+    const neededBytes = this.#demands.reduce((sum, { bytes }) => sum + bytes, 0);
     return (
-      `${effects[limit](peer)} for ${zone}, because checks from outside would exceed their budget of ${mebibytesText(limitBytes())}; ` +
-      `check fewer addresses from outside, or ${raiseCacheLimit}`
+      `the operator ${effects[limit](peer)} in ${zone}, because all peers together need ${mebibytesText(neededBytes)}, and the limit is ${mebibytesText(limitBytes())}; ` +
+      `remove meridian/health-check-from-outside from some Gslbs of the peers, or ${raiseCacheLimit}`
     );
   }
 }

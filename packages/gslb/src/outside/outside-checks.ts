@@ -67,7 +67,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     super();
     this.#runtime = runtime;
     this.#options = options;
-    this.#decode = reportDecoder(runtime.clock);
+    this.#decode = reportDecoder(runtime.clock, options.self);
     this.intercept = reportServer(runtime.clock, (zone) => this.#reportOf(zone));
   }
 

@@ -30,21 +30,20 @@ export interface ReportIndex {
 /** A map entry and the headers of its strings. */
 const entryBytes = 80;
 
-export function* indexReport(report: ObserverReport): Steps<ReportIndex> {
+export function* indexReport(report: Pick<ObserverReport, "candidates" | "observed">): Steps<ReportIndex> {
   const byHost = new Map<string, HostVerdicts>();
   const verdictsOf = (host: string): HostVerdicts =>
     getOrInsert(byHost, host, () => ({ failing: [], observed: [] }));
   for (const { host, failing } of report.candidates)
     for (const address of failing) verdictsOf(host).failing.push(address);
-  const others = report.observed.filter(({ geoTag }) => geoTag !== report.geoTag);
-  for (const { geoTag, addresses } of others)
+  for (const { geoTag, addresses } of report.observed)
     for (const { host, address, state, cause } of addresses) {
       verdictsOf(host).observed.push(
         cause === undefined ? [geoTag, address, state] : [geoTag, address, state, cause],
       );
       yield;
     }
-  return { clusters: others.map(({ geoTag }) => geoTag), ...(yield* encode(byHost)) };
+  return { clusters: report.observed.map(({ geoTag }) => geoTag), ...(yield* encode(byHost)) };
 }
 
 function* encode(byHost: ReadonlyMap<string, HostVerdicts>): Steps<Omit<ReportIndex, "clusters">> {

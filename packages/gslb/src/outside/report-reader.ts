@@ -5,6 +5,7 @@ import { ChildAbort } from "../tasks/child-abort.ts";
 import type { DecodedReport, DecodeReport, ReportSummary } from "./decode-report.ts";
 import type { ObserverAccount } from "./observer-budget.ts";
 import { reportOrigin, type Candidate } from "./observer-report.ts";
+import type { ReportIndex } from "./report-index.ts";
 
 export interface ReportReaderOptions {
   readonly clock: Clock;
@@ -33,9 +34,15 @@ const jitterMs = 100;
 const recordsMax = 3_000;
 /** Replicas usually ask for the same probes, and for the previous and the new ones during a change. */
 const candidateListsMax = 2;
-/** The wait before a report that does not fit is transferred again. */
-const refusalPauseMs = 30_000;
-const overBudget = "its report exceeds the memory budget";
+
+interface KnownReport {
+  readonly serial: number;
+  readonly report: ReportSummary;
+  /** Dropped while it does not fit the budget. Its size still counts, so that the refusal lasts. */
+  others: ReportIndex | undefined;
+  readonly othersBytes: number;
+  readAtMs: number;
+}
 
 /** Reads the reports of one peer's replicas, or of one witness, for one zone. */
 export class ReportReader {
@@ -45,14 +52,11 @@ export class ReportReader {
   readonly #origin: string;
   readonly #options: ReportReaderOptions;
   /** By process. */
-  readonly #known = new Map<
-    string,
-    { readonly serial: number; readonly report: ReportSummary; readAtMs: number }
-  >();
+  readonly #known = new Map<string, KnownReport>();
   /** By `probesDigest`, oldest first. */
   readonly #candidates = new Map<string, readonly Candidate[]>();
   readonly #account: ObserverAccount | undefined;
-  #pausedUntilMs = -Infinity;
+  #keepsOthers = true;
 
   constructor(zone: string, options: ReportReaderOptions, account: ObserverAccount | undefined) {
     this.#account = account;
@@ -63,6 +67,12 @@ export class ReportReader {
   /** The latest report of each process. */
   get reports(): readonly ReportSummary[] {
     return [...this.#known.values()].map(({ report }) => report);
+  }
+
+  get indexes(): readonly ReportIndex[] {
+    return [...this.#known.values()].flatMap(({ report, others }) =>
+      others === undefined ? [report.index] : [report.index, others],
+    );
   }
 
   /** `undefined` if they are no longer kept. `read` can then transfer them again. */
@@ -79,13 +89,12 @@ export class ReportReader {
     for (const known of this.#known.values()) known.readAtMs = this.#options.clock.monotonicMs();
   }
 
-  /** Drops the reports that are outdated, or no longer fit the budget. */
+  /** Drops outdated reports, and what no longer fits the budget. */
   expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [process, { readAtMs }] of this.#known)
       if (nowMs - readAtMs > reportLifetimeMs) this.#known.delete(process);
-    // A refusal stays reported while the next attempt is made.
-    if (this.#known.size > 0 || nowMs > this.#pausedUntilMs + reportLifetimeMs) this.#applyBudget();
+    this.#applyBudget();
   }
 
   /** Queries the serial, and transfers the report if it is new. @returns the report, or why it cannot be read */
@@ -108,9 +117,8 @@ export class ReportReader {
     const serial = serialIn(verdict);
     if (verdict.state !== "answered" || serial === undefined)
       return "it uses a different peer key, or does not serve the zone";
-    if (clock.monotonicMs() < this.#pausedUntilMs) return overBudget;
     const known = [...this.#known.values()].find((each) => each.serial === serial);
-    if (known === undefined || (needsCandidates && this.candidatesOf(known.report) === undefined))
+    if (known === undefined || this.#isIncomplete(known, needsCandidates))
       return this.#transfer({ ...request, servers: [verdict.server] });
     known.readAtMs = clock.monotonicMs();
     return known.report;
@@ -132,26 +140,32 @@ export class ReportReader {
     if (report === undefined) return "its report is invalid";
     if (report.geoTag !== geoTag)
       return `its address belongs to ${report.geoTag === undefined ? "a witness" : `the cluster ${report.geoTag}`}`;
-    const summary = this.#store(report, result.soa.serial);
-    return this.#applyBudget() ? summary : overBudget;
+    return this.#store(report, result.soa.serial);
   }
 
-  #store({ candidates, ...report }: DecodedReport, serial: number): ReportSummary {
-    this.#known.set(report.process, { serial, report, readAtMs: this.#options.clock.monotonicMs() });
+  /** Whether a part that was dropped is needed again. */
+  #isIncomplete({ report, others }: KnownReport, needsCandidates: boolean): boolean {
+    return (
+      (this.#keepsOthers && others === undefined) ||
+      (needsCandidates && this.candidatesOf(report) === undefined)
+    );
+  }
+
+  #store({ candidates, others, ...report }: DecodedReport, serial: number): ReportSummary {
+    const readAtMs = this.#options.clock.monotonicMs();
+    this.#known.set(report.process, { serial, report, others, othersBytes: others.bytes, readAtMs });
+    this.#applyBudget();
     if (!this.#candidates.has(report.probesDigest)) this.#candidates.set(report.probesDigest, candidates);
     if (this.#candidates.size > candidateListsMax)
       this.#candidates.delete(this.#candidates.keys().next().value!);
     return report;
   }
 
-  /** Drops all reports unless all fit, because the vote of some replicas can differ from that of all. @returns whether they fit */
-  #applyBudget(): boolean {
-    const bytes = this.reports.reduce((sum, { index }) => sum + index.bytes, 0);
-    if (this.#account?.request(bytes) !== false) return true;
-    this.#known.clear();
-    this.dropCandidates();
-    this.#pausedUntilMs = this.#options.clock.monotonicMs() + refusalPauseMs;
-    return false;
+  #applyBudget(): void {
+    const all = [...this.#known.values()];
+    this.#keepsOthers =
+      this.#account?.request(all.reduce((sum, { othersBytes }) => sum + othersBytes, 0)) ?? true;
+    if (!this.#keepsOthers) for (const known of all) known.others = undefined;
   }
 }
 

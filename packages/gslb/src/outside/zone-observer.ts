@@ -121,9 +121,7 @@ export class ZoneObserver {
         observed: reachesNothing(observed) ? [] : observed,
       };
     }
-    const reports = new Map(
-      links.map(({ name, link }) => [name, link.reader.reports.map(({ index }) => index)]),
-    );
+    const reports = new Map(links.map(({ name, link }) => [name, link.reader.indexes]));
     const tableInputs = [this.#report, ...[...reports.values()].flat()];
     if (this.#tableBuild !== undefined || areSame(tableInputs, this.#tableInputs)) return;
     this.#tableInputs = tableInputs;

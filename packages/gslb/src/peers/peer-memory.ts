@@ -1,5 +1,5 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
-import type { BudgetReading } from "../config/budget-config.ts";
+import type { BudgetReading } from "../resources/budget-reading.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
 

@@ -15,7 +15,7 @@ export class ViewLimit {
   readonly #limit: AddressLimit;
   readonly #fleet: () => FleetFacts;
   /** The views of both families have the same report, and share the result. */
-  #last: { readonly text: string; readonly limit: number; readonly result: string } | undefined;
+  #last: { readonly inputs: readonly unknown[]; readonly result: string } | undefined;
 
   constructor(limit: AddressLimit, fleet: () => FleetFacts) {
     this.#limit = limit;
@@ -58,12 +58,14 @@ export class ViewLimit {
   #truncateReport(text: string): string {
     const limit = this.#limit.value;
     if (reportSize(text.length) <= limit) return text;
-    if (this.#last?.text !== text || this.#last.limit !== limit) {
+    const fleet = this.#fleet();
+    const inputs = [text, limit, fleet.cipher, fleet.geoTags.join()];
+    if (this.#last?.inputs.every((each, at) => each === inputs[at]) !== true) {
       const shorter = truncateReport(text, {
-        ...this.#fleet(),
+        ...fleet,
         truncate: (list) => this.#limit.truncate(list),
       });
-      this.#last = { text, limit, result: shorter.length < text.length ? shorter : text };
+      this.#last = { inputs, result: shorter.length < text.length ? shorter : text };
     }
     return this.#last.result;
   }

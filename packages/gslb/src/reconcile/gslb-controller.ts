@@ -208,7 +208,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     return { ended: succeeded + failed, isDue: running + queued > 0 };
   }
 
-  /** Resolves once the queued Gslbs have been reconciled and published. */
+  /** Resolves once the queued Gslbs have been reconciled, apart from throttled ones. */
   async caughtUp(): Promise<void> {
     const queued = (): readonly string[] =>
       [...this.#options.cache.gslbs.lister.keys()].filter((key) => this.controller.isQueued(key));

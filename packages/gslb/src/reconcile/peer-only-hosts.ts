@@ -324,7 +324,10 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Visits many hosts in slices, and a few at once. @returns the key of the sliced job, if any */
   #forEach(hosts: readonly string[], visit: (host: string) => void): string | undefined {
     const slices = this.#options.slices?.();
-    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) return void hosts.forEach(visit);
+    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) {
+      hosts.forEach(visit);
+      return undefined;
+    }
     const job = `peer-only batch ${++this.#batches}`;
     slices.start(job, this.#visitByShard(hosts, visit));
     return job;

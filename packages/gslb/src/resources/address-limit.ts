@@ -1,5 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
-import { raiseCacheLimit, type BudgetReading } from "../config/budget-config.ts";
+import { raiseCacheLimit, type BudgetReading } from "./budget-reading.ts";
 import { includedAddresses } from "./record-cost.ts";
 
 /** The possible limits, largest first. They are far apart, so that the limit rarely changes. */

@@ -9,12 +9,13 @@ export const serviceBytes = 512;
 /** Each peer of each host. */
 export const peerViewBytes = 3_072;
 
-/**
- * How many peers the estimate of a host includes. Peers join without a change of the settings, which must not displace hosts
- * that fit. A discovered one therefore counts only what a view with one address and no standing takes: a third.
- */
+/** In a fleet of up to this many peers, the reserve in a host's estimate covers two thirds of each discovered one. */
+const discountedPeersMax = 8;
+
+/** How many peers the estimate of a host includes. The discount makes it less likely that a joining cluster displaces hosts. */
 export function countedPeers(configured: number, all: number): number {
-  return configured + Math.max(0, all - configured) / 3;
+  const discounted = Math.max(0, Math.min(all, discountedPeersMax) - configured);
+  return Math.max(configured, all) - (2 / 3) * discounted;
 }
 
 /** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names and each peer's targets. */

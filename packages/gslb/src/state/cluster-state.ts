@@ -1,6 +1,6 @@
 import { type ConfigMap, utf8Length } from "@meridian/kube";
 import * as v from "valibot";
-import type { OverBudgetObject } from "../config/budget-config.ts";
+import type { OverBudgetObject } from "../resources/budget-reading.ts";
 import type { PeerDifference } from "../decide/difference.ts";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import {

@@ -195,7 +195,7 @@ for (const kind of ["keyed", "keyless"] as const)
     }
     const { client, authority } = fleet.clusters.get("eu")!;
     for (const [hosts, count, message] of [
-      [100, 33, /only some addresses in the standing of us/],
+      [100, 33, /only some of the private or last known addresses of us/],
       [10, 101, /up to date/],
     ] as const) {
       for (const tag of ["eu", "us"]) await setHosts(tag, "app", hosts);
@@ -208,7 +208,7 @@ for (const kind of ["keyed", "keyless"] as const)
         count,
       );
       const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref));
-      assert.match(findCondition(status?.conditions, "Programmed")!.message!, message);
+      assert.match(findCondition(status?.conditions, "Programmed")!.message, message);
     }
   });
 

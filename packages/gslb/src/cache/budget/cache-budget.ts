@@ -6,7 +6,8 @@ import {
   type InformerRuntime,
 } from "@meridian/controller";
 import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
-import { mebibytesText, type BudgetReading } from "../../config/budget-config.ts";
+import { mebibytesText } from "../../config/budget-config.ts";
+import type { BudgetReading } from "../../resources/budget-reading.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
 import { gslbType } from "../../resources/resource-types.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
@@ -223,7 +224,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   /**
    * Applies pending changes now.
    *
-   * @returns a check of whether the objects that fit now are cached. It ignores those that get room later, which may never end.
+   * @returns a check of whether the objects that fit now are cached. Those that fit only later are ignored, so churn cannot prolong a wait.
    */
   settle(): () => boolean {
     if (this.#isOutdated) this.#allocate();

@@ -9,7 +9,7 @@ export function truncatedPeersMessage(hosts: readonly HostPlan[]): string | unde
   const { geoTag, family, targets, truncatedFrom } = first.views.find(isTruncated)!;
   const kept =
     truncatedFrom === undefined
-      ? "some addresses in the standing"
+      ? "some of the private or last known addresses"
       : `${targets.length} of the ${truncatedFrom} ${family} records`;
   const othersText = others.length === 0 ? "" : ` (${others.length + 1} hosts are affected)`;
   return `only ${kept} of ${geoTag} are kept for ${first.host}${othersText}, because the peers' addresses exceed the memory budget; ${addressLimitRemedy}`;

@@ -1,0 +1,23 @@
+/** The state of a memory budget, for metrics. */
+export interface BudgetReading {
+  readonly limitBytes: number;
+  readonly usedBytes: number;
+  readonly refused: readonly OverBudgetObject[];
+}
+
+/** An object that is not served in full, or not cached, because of the memory budget. */
+export interface OverBudgetObject {
+  /** `Zone` stands for the hosts of a zone that only peers declare. `Peer` and `Addresses` are not Kubernetes kinds either. */
+  readonly kind: string;
+  /** Empty for those three. */
+  readonly namespace: string;
+  readonly name: string;
+  /** `object`, `namespace`, `total`, `cache`, `addresses`, `outside-probes` or `outside-reports`. */
+  readonly limit: string;
+  /** Names the object, the limit and the remedy. */
+  readonly message: string;
+}
+
+/** The remedy for the limits that follow the cache budget. */
+export const raiseCacheLimit =
+  "raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
