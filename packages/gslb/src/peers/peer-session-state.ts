@@ -295,6 +295,6 @@ function areSameServers(a: readonly Endpoint[], b: readonly Endpoint[]): boolean
   return a.length === b.length && a.every((server, index) => isSameServer(server, b[index]));
 }
 
-function isSameServer(a: Endpoint, b: Endpoint | undefined): boolean {
+export function isSameServer(a: Endpoint, b: Endpoint | undefined): boolean {
   return a.address === b?.address && a.port === b.port;
 }

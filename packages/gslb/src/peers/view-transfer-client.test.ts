@@ -163,3 +163,46 @@ test("a signed response that arrives after the key was removed does not authenti
   assert.equal((await simulation.complete(checked)).kind, "not transferable");
   assert.equal(transfer.isAuthenticated, false);
 });
+
+test("a notified serial needs no SOA query within a second of the last, unless its transfer fails", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const requests: string[] = [];
+  let [serial, refusals] = [6, 0];
+  const transfer = new ViewTransfer({
+    tasks: new TaskScope(log),
+    onFailureChange: () => assert.fail(),
+    zone: zoneName,
+    clock,
+    deadlineMs: 2_000,
+    periodMs,
+    dnsClient: {
+      query(question) {
+        if (question.key !== undefined) requests.push("SOA");
+        return answersSerial.query(question);
+      },
+    },
+    transfers: {
+      async fetchZone() {
+        requests.push("transfer");
+        if (refusals-- > 0) return { kind: "refused", rcode: "REFUSED", server: peerServer };
+        const soa = { mname: "ns", rname: "h", serial, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 };
+        return { kind: "whole", soa, sets: [], server: peerServer };
+      },
+    },
+  });
+  transfer.setKey(fleetKey());
+  const change = async (server = peerServer) => {
+    transfer.expectSerial(++serial);
+    await simulation.complete(transfer.check({ servers: [server], signal: new AbortController().signal }));
+    assert.equal(transfer.view.serial, serial);
+    return requests.splice(0).join();
+  };
+  assert.equal(await change(), "SOA,transfer");
+  assert.equal(await change(), "transfer");
+  refusals = 1;
+  assert.equal(await change(), "transfer,SOA,transfer");
+  await simulation.run({ untilMs: simulation.nowMs + 1_000 });
+  assert.equal(await change(), "SOA,transfer");
+  assert.equal(await change({ address: "10.0.0.3", port: 53 }), "SOA,transfer");
+});

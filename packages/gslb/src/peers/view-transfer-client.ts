@@ -16,6 +16,7 @@ import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
+import { isSameServer } from "./peer-session-state.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
 import { TransferRetries, type ConnectionOptions, type TransferResult } from "./transfer-retries.ts";
@@ -56,6 +57,8 @@ export interface SerialQuery {
 const maxOlderSerialChecks = 3;
 /** A transfer that has arrived gets longer slices after this time. After 6 s, a relayed view would count as outdated. */
 const applyingDueMs = 3_000;
+/** For this long after a signed SOA response, a notified serial is transferred from that server without another query. */
+const soaReuseMs = 1_000;
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -92,6 +95,8 @@ export class ViewTransfer {
   #relayedOversized: Oversized | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
+  /** The result of the last SOA query, if it was a signed serial. */
+  #lastSoa: { readonly server: Endpoint; readonly atMs: number } | undefined;
   readonly #retries: TransferRetries;
 
   constructor(options: ViewTransferOptions) {
@@ -151,6 +156,30 @@ export class ViewTransfer {
 
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
   async check(query: SerialQuery): Promise<ViewCheck> {
+    return (await this.#transferNotified(query)) ?? this.#queryAndTransfer(query);
+  }
+
+  /**
+   * Halves the round trips during a burst of changes, when a failover also waits for the check before its own.
+   *
+   * @returns `undefined` if an SOA query is needed. Only that can tell a failed transfer from an unreachable peer.
+   */
+  async #transferNotified({ servers, signal }: SerialQuery): Promise<ViewCheck | undefined> {
+    const [serial, fromSerial, soa] = [this.#notifiedSerial, this.view.serial, this.#lastSoa];
+    if (serial === undefined || fromSerial === undefined || !isNewerSerial(serial, fromSerial))
+      return undefined;
+    if (soa === undefined || this.#options.clock.monotonicMs() - soa.atMs >= soaReuseMs) return undefined;
+    if (!this.#isAuthenticated || this.#failure !== undefined || !isSameServer(soa.server, servers[0]))
+      return undefined;
+    this.#notifiedSerial = undefined;
+    const result = await this.#transferTo(serial, { server: soa.server, fromSerial }, signal);
+    if (!("failure" in result)) return transferred(serial, soa.server, result);
+    this.expectSerial(serial);
+    return undefined;
+  }
+
+  async #queryAndTransfer(query: SerialQuery): Promise<ViewCheck> {
+    this.#lastSoa = undefined;
     const key = this.#key;
     if (key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
     const sentAtMs = this.#options.clock.monotonicMs();
@@ -163,6 +192,7 @@ export class ViewTransfer {
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
+      this.#lastSoa = { server: verdict.signed.server, atMs: this.#options.clock.monotonicMs() };
       this.#retries.recordQuery(this.#options.clock.monotonicMs() - sentAtMs);
       return this.#syncTo(serial, verdict.signed.server, query);
     }
@@ -230,28 +260,31 @@ export class ViewTransfer {
     const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
     const serial = isNewerSerial(notified, reported) ? notified : reported;
-    const transferred = {
-      kind: "transferred",
-      verdict: `serial ${serial} from ${formatEndpoint(server)}`,
-      server,
-    } as const;
     const request = this.#requestFor(serial);
-    if (request === undefined) return { ...transferred, change: undefined, isBehind: false };
+    if (request === undefined) return transferred(serial, server, { change: undefined, isBehind: false });
     if (this.#failure === undefined) {
-      const source = { origin: this.#name, server, ...request };
-      const result = await this.#retries.run(
-        (connection) => this.#transferFrom({ ...source, ...connection }, signal),
-        signal,
-      );
-      if (!("failure" in result)) {
-        const isPartial = result.change !== undefined && isNewerSerial(serial, this.view.serial ?? serial);
-        if (isPartial) this.expectSerial(serial);
-        return { ...transferred, ...result, isBehind: result.isBehind || isPartial };
-      }
+      const result = await this.#transferTo(serial, { server, ...request }, signal);
+      if (!("failure" in result)) return transferred(serial, server, result);
       if (result.isTooLarge === true) this.#oversized = this.#attempted(undefined, serial);
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
+  }
+
+  /** If a lagging replica sends only a part of the changes, the serial is still expected afterwards. */
+  async #transferTo(
+    serial: number,
+    source: Pick<TransferSource, "server" | "fromSerial">,
+    signal: AbortSignal,
+  ): Promise<TransferResult> {
+    const result = await this.#retries.run(
+      (connection) => this.#transferFrom({ origin: this.#name, ...source, ...connection }, signal),
+      signal,
+    );
+    if ("failure" in result || result.change === undefined) return result;
+    if (!isNewerSerial(serial, this.view.serial ?? serial)) return result;
+    this.expectSerial(serial);
+    return { ...result, isBehind: true };
   }
 
   /** The transfer that a reported serial calls for, or `undefined` if the view stays as it is. */
@@ -422,6 +455,19 @@ interface TransferSource extends Partial<ConnectionOptions> {
 /** Where a relay serves its copy of the view, and the serial that it reported. */
 export interface RelayedSource extends Pick<TransferSource, "origin" | "server"> {
   readonly serial: number;
+}
+
+function transferred(
+  serial: number,
+  server: Endpoint,
+  result: Extract<TransferResult, { isBehind: boolean }>,
+): ViewCheck {
+  return {
+    kind: "transferred",
+    verdict: `serial ${serial} from ${formatEndpoint(server)}`,
+    server,
+    ...result,
+  };
 }
 
 function isSameKey(a: TsigKey, b: TsigKey): boolean {

@@ -426,3 +426,15 @@ test("with flapping content and lagging replicas, equal serials mean equal conte
     }
   }
 });
+
+test("a replica writes on top of another's watched serial, without a conflict or a read", async () => {
+  const one = open();
+  const { server, simulation } = one;
+  const two = open(server, simulation, "10.0.0.2");
+  for (const replica of [one, two]) await replica.publish("192.0.2.1");
+  await one.publish("192.0.2.2");
+  two.store.observe([await server.client.get(configMapType, { namespace: "k8gb", name: serialsName })]);
+  server.client.get = () => Promise.reject(new Error("unexpected read"));
+  await two.publish("192.0.2.3");
+  assert.deepEqual([two.view.serial! > one.view.serial!, contentOf(two)], [true, ["192.0.2.3"]]);
+});

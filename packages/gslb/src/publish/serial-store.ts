@@ -57,6 +57,8 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   /** The last version seen, which saves a read before each write. */
   #known: ConfigMap | undefined;
   #watched: ConfigMap["data"];
+  /** A watched version that has replaced `#known`. Writing on top of it saves a conflict and a read. */
+  #successor: ConfigMap | undefined;
   readonly #newest = new Map<string, number>();
   #queue: Promise<unknown> = Promise.resolve();
   /** The writes since the last pause, by zone. */
@@ -76,7 +78,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   /** Takes the watched ConfigMap, which has the other replicas' claims. After a restart, it may come from the snapshot. */
   observe([object]: readonly ConfigMap[]): void {
     this.#watched = object?.data;
-    this.#recordSerials(object);
+    if (this.#recordSerials(object)) this.#successor = object;
     this.emit("change");
   }
 
@@ -102,7 +104,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
     const key = canonicalName(zone);
     const { signal } = claim;
     await this.#pauseIfNeeded(key, signal);
-    let current = this.#known;
+    let current = this.#takeSuccessor() ?? this.#known;
     this.#known = undefined;
     for (let attempt = 1; ; attempt++) {
       const stored = decode(current?.data?.[key]);
@@ -114,7 +116,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
           this.#countWrite(key, startMs);
         }
         this.#known = current;
-        this.#recordSerials(this.#known);
+        if (this.#recordSerials(current)) this.#successor = undefined;
         return claimed;
       } catch (error) {
         const isOvertaken =
@@ -122,8 +124,16 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
         if (!isOvertaken || attempt === attemptsMax) throw error;
       }
       const ref = { namespace: this.#namespace, name: serialsName };
-      current = await absentIfNotFound(this.#client.get(configMapType, ref, { signal }));
+      current =
+        this.#takeSuccessor() ?? (await absentIfNotFound(this.#client.get(configMapType, ref, { signal })));
     }
+  }
+
+  /** It is used only once, because the watch may have stalled. */
+  #takeSuccessor(): ConfigMap | undefined {
+    const successor = this.#successor;
+    this.#successor = undefined;
+    return successor;
   }
 
   async #pauseIfNeeded(zone: string, signal: AbortSignal): Promise<void> {
@@ -159,12 +169,16 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
     );
   }
 
-  #recordSerials(object: ConfigMap | undefined): void {
+  /** @returns whether a serial that was already known has increased */
+  #recordSerials(object: ConfigMap | undefined): boolean {
+    let hasIncreased = false;
     for (const [zone, text] of Object.entries(object?.data ?? {})) {
       const [serial, newest] = [decode(text)?.serial, this.#newest.get(zone)];
-      if (serial !== undefined && (newest === undefined || isNewerSerial(serial, newest)))
-        this.#newest.set(zone, serial);
+      if (serial === undefined || (newest !== undefined && !isNewerSerial(serial, newest))) continue;
+      this.#newest.set(zone, serial);
+      hasIncreased ||= newest !== undefined;
     }
+    return hasIncreased;
   }
 }
 
