@@ -128,6 +128,7 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
       besideManyNamespaces(gslbs),
       timedAtPeer(gslbs, 1),
       timedAtPeer(gslbs, 2),
+      withoutKey(timedAtPeer(gslbs, 1)),
     ].map((load) => caseOf(load, defaultLimit.MiB)),
   ];
   return runImageBench(options, {

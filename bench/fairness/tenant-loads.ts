@@ -101,11 +101,11 @@ export function largeGslb(hosts: number): TenantLoad {
   return { name: `One Gslb with ${counted(hosts)} hosts`, steps, followsPeers: true };
 }
 
-export function withoutKey({ name, steps }: TenantLoad): TenantLoad {
+export function withoutKey({ name, steps, ...rest }: TenantLoad): TenantLoad {
   return {
+    ...rest,
     name: `${name}, without the peer key`,
     steps: steps.filter(({ needsKey = false }) => !needsKey),
-    followsPeers: true,
     isPolled: true,
   };
 }

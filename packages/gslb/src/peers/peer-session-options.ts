@@ -1,6 +1,7 @@
 import type { DnsClient, ZoneTransferClient } from "@meridian/dns";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import type { TokenBucket } from "../tasks/token-bucket.ts";
 import type { PeerMemory } from "./peer-memory.ts";
 import type { PeerViews } from "./peer-views.ts";
 import type { BusyQueues } from "./query-batches.ts";
@@ -45,6 +46,8 @@ export interface PeerSessionOptions extends SharedSessionOptions {
   readonly zone: string;
   readonly geoTag: string;
   readonly busyQueues?: BusyQueues;
+  /** Limits the queries for recent changes, over all sessions. */
+  readonly changeQueries?: TokenBucket;
   readonly onEvent?: (event: SessionEvent) => void;
   /** The peers of the zone that can be consulted while this one does not answer. Without it, none is. */
   readonly relays?: () => readonly Relay[];

@@ -72,7 +72,11 @@ test("a second NOTIFY for a serial that is being polled does not query the hosts
   await harness.advance(10_000);
   assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
   const sent = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
-  assert.equal(sent.length, 2 * hosts.length + 2, "A and AAAA for each host, and two serial checks");
+  assert.equal(
+    sent.length,
+    2 * hosts.length + 2 + 1,
+    "A and AAAA for each host, two serial checks, and one query for recent changes",
+  );
 });
 
 for (const lagMs of [100, 5_000])
@@ -121,7 +125,11 @@ test("a flood of NOTIFYs for one serial queries each host five times", async () 
     await harness.advance(1_100);
   }
   const sent = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
-  assert.equal(sent.length, 2 * 5 + 20, "A and AAAA for each poll, and a serial check for each NOTIFY");
+  assert.equal(
+    sent.length,
+    2 * 5 + 20 + 1,
+    "A and AAAA for each poll, a serial check for each NOTIFY, and one query for recent changes",
+  );
 });
 
 test("each host is queried once per interval, and the queries are spread over it", async () => {

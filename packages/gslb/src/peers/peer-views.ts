@@ -313,7 +313,7 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   #count({ zone, thresholdSeconds, hasReport = false }: HostViews, view: PeerView, change: 1 | -1): void {
     // The persisted views and the host's standing each keep the addresses too.
     const copies = 1 + Number(thresholdSeconds > 0) + Number(hasReport);
-    this.#limit?.count(view, change * copies);
+    this.#limit?.count(view, copies, change);
     if (view.family === "A") this.#countsOf(zone, view.geoTag)[reachabilities[view.state]] += change;
   }
 

@@ -5,6 +5,8 @@ import { peerKey, peerKeyName } from "../keys/peer-key.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../names/zone-names.ts";
 import { reportCipher, type ReportCipher } from "../protocol/sealed-report.ts";
+import { TokenBucket } from "../tasks/token-bucket.ts";
+import { changeQueryLimit } from "./change-poller.ts";
 import type { SessionEvent, SharedSessionOptions } from "./peer-session-options.ts";
 import { PeerSession } from "./peer-session.ts";
 import type { BusyQueues } from "./query-batches.ts";
@@ -41,6 +43,7 @@ export class Peers extends EventEmitter<PeersEvents> {
   /** Removed hosts that are still tracked, each with a token for its latest removal. */
   readonly #lingering = new Map<string, symbol>();
   readonly #busyQueues: BusyQueues = new Set();
+  readonly #changeQueries: TokenBucket;
   #delayedRemovals = 0;
 
   #key: TsigKey | undefined;
@@ -50,6 +53,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
+    this.#changeQueries = new TokenBucket(runtime.clock, changeQueryLimit);
   }
 
   /** Opens a session with every peer of a zone. Their addresses are supplied later by `setServers`. */
@@ -95,6 +99,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     const session: PeerSession = new PeerSession(this.#runtime, {
       ...shared,
       busyQueues: this.#busyQueues,
+      changeQueries: this.#changeQueries,
       zone,
       geoTag,
       onEvent: (event) =>

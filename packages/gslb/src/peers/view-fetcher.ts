@@ -2,6 +2,7 @@ import { Wakeup } from "@meridian/runtime";
 import { recordCountText } from "../decide/peer-view.ts";
 import { addressFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
+import { ChangePoller } from "./change-poller.ts";
 import { HostPoller } from "./host-poller.ts";
 import { NotifyThrottle, type ThrottledNotify } from "./notify-throttle.ts";
 import { noAddressReason, orderedServers } from "./peer-session-state.ts";
@@ -44,6 +45,7 @@ export class ViewFetcher {
   readonly #context: SessionContext;
   readonly #checker: SerialChecker;
   readonly #poller: HostPoller;
+  readonly #changes: ChangePoller;
   readonly #notifyThrottle: NotifyThrottle;
   readonly #pollNow = new Wakeup();
   /** New hosts that are queried together in the next microtask. */
@@ -79,6 +81,9 @@ export class ViewFetcher {
       onSkipped: (hosts, order) =>
         dispatch({ seen: "hosts skipped", hosts, order, atMs: clock.monotonicMs() }),
       onRecovered: () => tasks.start("peer queries", () => this.#catchUp()),
+    });
+    this.#changes = new ChangePoller(context, async (hosts) => {
+      if (!checker.isAwaitingAuthentication) await this.#poller.queryNow(hosts, transfer.sharedKey);
     });
     this.#notifyThrottle = new NotifyThrottle(clock, () =>
       tasks.start("peer check", () => this.#checkAfterNotify()),
@@ -229,6 +234,7 @@ export class ViewFetcher {
   async #pollSerial(serial: number): Promise<void> {
     const { runtime, options, dispatch } = this.#context;
     const last = this.#serialPoll?.serial === serial ? this.#serialPoll : undefined;
+    if (last === undefined) this.#changes.onNewSerial();
     // If no host is answered, that poll may only be waiting for its timeouts.
     const isAnswering = options.views.linkOf(options.zone, options.geoTag)?.reachability === "reachable";
     if (last?.running !== undefined && !last.isOutdated && isAnswering) {

@@ -22,11 +22,15 @@ export class ViewLimit {
     this.#fleet = fleet;
   }
 
-  /** Counts copies of a view with its full size. A negative number of copies removes them. */
-  count({ targets, truncatedFrom, reportText = "", reportTruncatedFrom }: PeerView, copies: number): void {
-    this.#limit.count(truncatedFrom ?? targets.length, copies);
+  /** Adds or removes copies of a view, with its full size. */
+  count(
+    { targets, truncatedFrom, reportText = "", reportTruncatedFrom }: PeerView,
+    copies: number,
+    change: 1 | -1,
+  ): void {
+    this.#limit.count(truncatedFrom ?? targets.length, change * copies);
     // The report is shared between copies, and between the views of both families.
-    this.#limit.count(reportSize(reportTruncatedFrom ?? reportText.length), Math.sign(copies) / 2);
+    this.#limit.count(reportSize(reportTruncatedFrom ?? reportText.length), change / 2);
   }
 
   /** See `AddressLimit.update`. */

@@ -1,6 +1,7 @@
 import { Zone, type Authority } from "@meridian/dns";
 import { nameLengthMax } from "../names/dns-name.ts";
 import { liveName } from "../protocol/published-host.ts";
+import { changesLabel, changesText, withChange, type RecentChange } from "../protocol/recent-changes.ts";
 
 /**
  * Serves TXT records for peers straight from this replica's memory, in the zone `--cluster._localtargets.<zone>`. Unlike
@@ -10,6 +11,8 @@ export class LiveZone {
   readonly #loadBalancedZone: string;
   /** `undefined` if the load-balanced zone's name is too long. */
   readonly #zone: Zone | undefined;
+  #changes: readonly RecentChange[] = [];
+  #isUpdateQueued = false;
 
   constructor(loadBalancedZone: string, mname: string) {
     const origin = liveName("", loadBalancedZone);
@@ -25,6 +28,17 @@ export class LiveZone {
     const name = liveName(label, this.#loadBalancedZone);
     if (name.length > nameLengthMax) return;
     this.#zone?.replace(new Map([[name, data.length === 0 ? [] : [{ name, type: "TXT", ttl: 0, data }]]]));
+  }
+
+  /** Lists a change for the peers that poll this cluster. Synchronous calls share one update of the record. */
+  addChange(change: RecentChange): void {
+    this.#changes = withChange(this.#changes, change);
+    if (this.#isUpdateQueued) return;
+    this.#isUpdateQueued = true;
+    queueMicrotask(() => {
+      this.#isUpdateQueued = false;
+      this.set(changesLabel, [changesText(this.#changes)]);
+    });
   }
 
   open(authority: Authority): void {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { publishedName } from "../protocol/published-host.ts";
+import { changedHosts, changeEntries } from "../protocol/recent-changes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { sliceStepsMax } from "../tasks/sliced-work.ts";
 import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
@@ -533,4 +534,19 @@ test("a large object that changes while it waits for another ends with its last 
   publisher.touch("own/other");
   await settle();
   assert.deepEqual([...new Set(seen)], ["192.0.2.2", "192.0.2.3"]);
+});
+
+test("hosts whose local targets change after the start are listed for polling peers", async () => {
+  const { publisher, authority, put, simulation } = createPublisherFixture();
+  const hosts = ["a.cloud.example.com", "b.cloud.example.com"];
+  publisher.setZone(cloud);
+  for (const host of hosts)
+    put(`own-${host}`, [a(host, "192.0.2.1"), a(`localtargets-${host}`, "192.0.2.1")]);
+  publisher.flush();
+  publisher.open();
+  put(`own-${hosts[1]}`, [a(hosts[1]!)]);
+  await simulation.run({ untilMs: 100 });
+  const origin = "--cluster._localtargets.cloud.example.com";
+  const [list] = authority.zone(origin)!.recordSetsOf(`changes.${origin}`);
+  assert.deepEqual(changedHosts(changeEntries(list!.data[0]!), hosts), [hosts[1]]);
 });

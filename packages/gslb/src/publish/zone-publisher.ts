@@ -12,14 +12,13 @@ import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../names/dns-nam
 import { nameServerName, type ZonePair } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
+import { hostOfLocalTargetsName, isLocalTargetsName, reservedNames } from "../protocol/local-targets-name.ts";
 import {
-  hostOfLocalTargetsName,
-  isLocalTargetsName,
-  localTargetsName,
-  reservedNames,
-} from "../protocol/local-targets-name.ts";
-import { publishedPolicyText } from "../protocol/policy-text.ts";
-import { isPublishable, metadataName, publishedName, publishedText } from "../protocol/published-host.ts";
+  isPublishable,
+  metadataName,
+  publishedName,
+  publishedNamespace,
+} from "../protocol/published-host.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
@@ -33,6 +32,7 @@ import { shortMessage, type RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
+import { viewRecords } from "./view-records.ts";
 import type { BuildOptions } from "./zone-builds.ts";
 import { ZoneCompactions } from "./zone-compactions.ts";
 
@@ -415,7 +415,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     named: ReadonlyMap<string, NameChange>,
     stale?: ReadonlySet<string>,
   ): Steps {
-    const { zone, view, policies } = published;
+    const { zone, view, live, policies } = published;
     const hosts = new Set<string>();
     for (const [name, { declared }] of named) {
       if (isLocalTargetsName(name)) hosts.add(hostOfLocalTargetsName(name));
@@ -428,21 +428,11 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       else if (change !== undefined) policies.delete(host);
       if (!isPublishable(host, zone.origin)) continue;
       const policy = policies.get(host);
-      const name = publishedName(host, zone.origin);
-      const addresses = zone
-        .recordSetsOf(localTargetsName(host, zone.origin))
-        .filter(({ type, data }) => (type === "A" || type === "AAAA") && data.length > 0);
-      const text = policy?.policyText ?? publishedPolicyText(undefined);
-      const txtData = publishedText(host, zone.origin, text);
-      // A hashed name needs a TXT record that spells out the host, even if there is no policy to publish.
-      const needsText = policy !== undefined || (addresses.length > 0 && txtData !== text);
-      const ttl = policy?.ttl ?? addresses[0]?.ttl ?? 0;
-      const sets = needsText ? [...addresses, { type: "TXT", ttl, data: [txtData] }] : addresses;
-      view.set(
-        name,
-        sets.map(({ type, ttl, data }) => ({ name, type, ttl, data })),
-      );
-      if (this.#isOpen) view.touch();
+      view.set(publishedName(host, zone.origin), viewRecords(host, zone, policy));
+      if (!this.#isOpen) continue;
+      view.touch();
+      const namespace = publishedNamespace(policy?.policyText ?? "") ?? "";
+      live.addChange({ host, namespace, at: this.#runtime.clock.now() });
     }
   }
 
