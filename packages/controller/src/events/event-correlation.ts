@@ -105,7 +105,7 @@ export class EventCorrelator {
       this.#dirty.add(present);
       return true;
     }
-    if (this.#dirty.size >= dirtyMax || !this.#takeToken(object, nowMs)) return false;
+    if (!this.#makeRoom() || !this.#takeToken(object, nowMs)) return false;
     const text = isMany ? `(combined from similar events): ${note.message}` : note.message;
     const series: Series = {
       event: this.#newEvent(note, text),
@@ -161,6 +161,15 @@ export class EventCorrelator {
         if (isNew) for (const [key, each] of this.#series) if (each === series) this.#series.delete(key);
       },
     };
+  }
+
+  /** A new Event displaces pending count updates. Those are written after their next repeat. */
+  #makeRoom(): boolean {
+    for (const series of this.#dirty) {
+      if (this.#dirty.size < dirtyMax) break;
+      if (series.written > 0) this.#dirty.delete(series);
+    }
+    return this.#dirty.size < dirtyMax;
   }
 
   #takeToken(object: string, atMs: number): boolean {

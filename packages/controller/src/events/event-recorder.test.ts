@@ -294,3 +294,16 @@ test("long messages are deduplicated without being kept in memory", () => {
   assert.ok(liveMiB() - before < 4);
   assert.equal(record(3), "patch shop.3");
 });
+
+test("pending count updates do not keep a new Event from being written", async () => {
+  const { simulation, server, recorder, stop } = setup();
+  for (let repeat = 1; repeat <= 3; repeat++) {
+    for (let count = 0; count < 1000; count++)
+      recorder.record({ ...gslb, metadata: { ...gslb.metadata, name: `shop-${count}` } }, note);
+    await simulation.run({ untilMs: 1000 * repeat });
+  }
+  recorder.record(gslb, note);
+  await simulation.run({ untilMs: 4000 });
+  assert.deepEqual([recorder.dropped, server.all().length], [0, 1001]);
+  await stop();
+});
