@@ -1,6 +1,7 @@
 import type { TcpConnection } from "@meridian/runtime";
 import type { HealthCheck } from "../decide/health/health-check-settings.ts";
 import type { ProbeResult } from "../decide/health/health-check-state.ts";
+import { ResponseBody } from "./response-body.ts";
 
 export interface HttpProbe extends Pick<
   NonNullable<HealthCheck["http"]>,
@@ -35,41 +36,26 @@ export async function httpExchange(connection: TcpConnection, http: HttpProbe): 
 
   // Latin-1 maps each byte to one character, so a chunk may end inside a UTF-8 sequence.
   const wanted = Buffer.from(body ?? "").toString("latin1");
-  let text = "";
+  const response = new ResponseBody();
+  let [start, searched, length] = ["", "", 0];
   let status: RegExpExecArray | null = null;
   for await (const chunk of connection.received) {
-    text += Buffer.from(chunk.subarray(0, responseBytesMax - text.length)).toString("latin1");
-    status ??= statusLine.exec(text.slice(0, statusBytesMax));
+    let text = Buffer.from(chunk.subarray(0, responseBytesMax - length)).toString("latin1");
+    length += text.length;
     if (status === null) {
-      if (text.length >= statusBytesMax || !"HTTP/1.".startsWith(text.slice(0, 7))) break;
-      continue;
+      start += text;
+      status = statusLine.exec(start.slice(0, statusBytesMax));
+      if (status === null) {
+        if (length >= statusBytesMax || !"HTTP/1.".startsWith(start.slice(0, 7))) break;
+        continue;
+      }
+      text = start.slice(status[0].length);
     }
-    const received = body === undefined ? undefined : bodyOf(text.slice(status[0].length));
-    if (received === undefined || received.text.includes(wanted))
-      return { kind: "responded", status: Number(status[1]) };
-    if (received.isComplete || text.length >= responseBytesMax) break;
+    // The expected text may have started in an earlier read.
+    if (wanted !== "") searched = searched.slice(-wanted.length) + response.push(text);
+    if (searched.includes(wanted)) return { kind: "responded", status: Number(status[1]) };
+    if (response.isComplete || length >= responseBytesMax) break;
   }
   if (status === null) throw new Error("the server sent no HTTP/1.x status line");
   return { kind: "responded", status: Number(status[1]), mismatch: "unexpected body" };
-}
-
-/** The part of the body that has arrived. @param response what follows the status code */
-function bodyOf(response: string): { readonly text: string; readonly isComplete: boolean } {
-  const end = /\r?\n\r?\n/.exec(response);
-  if (end === null) return { text: "", isComplete: false };
-  const head = response.slice(0, end.index);
-  const content = response.slice(end.index + end[0].length);
-  if (!/^transfer-encoding:.*\bchunked\b/im.test(head)) {
-    const length = Number(/^content-length:[ \t]*(\d+)/im.exec(head)?.[1] ?? Infinity);
-    return { text: content.slice(0, length), isComplete: content.length >= length };
-  }
-  // RFC 9112 §7.1
-  const sizeLine = /\r?\n?([\da-f]{1,8})[^\n]*\n/iy;
-  let text = "";
-  for (let line = sizeLine.exec(content); line !== null; line = sizeLine.exec(content)) {
-    const size = Number.parseInt(line[1]!, 16);
-    if (size === 0) return { text, isComplete: true };
-    text += content.slice(sizeLine.lastIndex, (sizeLine.lastIndex += size));
-  }
-  return { text, isComplete: false };
 }
