@@ -2,6 +2,8 @@ import { DnsError } from "../dns-error.ts";
 import { readEscape } from "../name/name.ts";
 import { octetsKey } from "./octets.ts";
 
+const encoder = new TextEncoder();
+
 /** A token of presentation format, with its quotes removed and its escapes not yet decoded. */
 export interface TextToken {
   readonly text: string;
@@ -46,13 +48,13 @@ export function octetsFromText(text: string): Uint8Array {
       const { octet, length } = readEscape(text, at);
       octets.push(octet);
       at += length;
-      continue;
+    } else if (text.charCodeAt(at) < 0x80) octets.push(text.charCodeAt(at++));
+    else {
+      const escapeAt = text.indexOf("\\", at);
+      const end = escapeAt < 0 ? text.length : escapeAt;
+      for (const octet of encoder.encode(text.slice(at, end))) octets.push(octet);
+      at = end;
     }
-    const point = text.codePointAt(at)!;
-    const character = String.fromCodePoint(point);
-    if (point < 0x80) octets.push(point);
-    else octets.push(...new TextEncoder().encode(character));
-    at += character.length;
   }
   return new Uint8Array(octets);
 }
@@ -76,7 +78,7 @@ export function octetsToText(octets: Uint8Array): string {
  * Use it for external input, in which a space or a quote must not split or end the string.
  */
 export function textToTxtData(text: string): string {
-  const octets = new TextEncoder().encode(text);
+  const octets = encoder.encode(text);
   const strings: string[] = [];
   for (let at = 0; at === 0 || at < octets.length; at += 255)
     strings.push(octetsToQuotedText(octets.subarray(at, at + 255)));

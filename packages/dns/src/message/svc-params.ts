@@ -164,13 +164,13 @@ function readAll(reader: OctetReader, read: () => string): string {
 }
 
 /** Splits at commas; inside the unescaped text a backslash still escapes a comma or itself (RFC 9460 appendix A.1). */
-function splitList(octets: Uint8Array): Uint8Array[] {
-  const items: number[][] = [[]];
+function* splitList(octets: Uint8Array): Generator<Uint8Array> {
+  const item: number[] = [];
   for (let at = 0; at < octets.length; at++) {
-    if (octets[at] === 0x2c) items.push([]);
-    else items.at(-1)!.push(octets[octets[at] === 0x5c && at + 1 < octets.length ? ++at : at]!);
+    if (octets[at] === 0x2c) yield new Uint8Array(item.splice(0));
+    else item.push(octets[octets[at] === 0x5c && at + 1 < octets.length ? ++at : at]!);
   }
-  return items.map((item) => Uint8Array.from(item));
+  yield new Uint8Array(item);
 }
 
 function alpnToText(id: Uint8Array): string {

@@ -132,8 +132,12 @@ function screen(record: GuardedRecord, { writer, owners }: Screening, screened: 
   return reason === undefined;
 }
 
+/** Far more than a challenge value may have, even with escapes. */
+const parsedLengthMax = 4_096;
+
 /** A target as TXT data in the form in which peers receive it, or `undefined` if it is invalid. */
 function txtData(target: string): string | undefined {
+  if (target.length > parsedLengthMax) return undefined;
   if (!target.startsWith('"')) return target === "" ? undefined : textToTxtData(target);
   try {
     const answers = [{ name: "txt", type: "TXT", class: 1, ttl: 0, data: target }];

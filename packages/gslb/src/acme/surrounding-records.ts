@@ -2,25 +2,31 @@ import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { ancestorsOf } from "../decide/acme-challenge.ts";
+import { fallbackNameLabel } from "../decide/answer-labels.ts";
+import type { Claim } from "../publish/record-claims.ts";
 import type { RecordIndex } from "../publish/record-index.ts";
+import { itemBytes } from "../publish/record-size.ts";
 import { labelCount, nameBytes } from "../resources/record-cost.ts";
 
 type Index = Pick<RecordIndex, "names" | "resolve" | "claimsAt">;
 
 /** Lookups that find nothing are remembered down to this many labels below the zone. A name can have over 100 ancestors. */
 const trackedDepth = 8;
+/** Every plan looks up the records around all challenges, so a larger claim is built only to be copied. */
+const builtBytesMax = 8_000;
 
 /** How a zone's other records and its challenges affect each other. */
 export class SurroundingRecords {
   readonly #index: Index;
   readonly #zone: string;
-  /** The record sets that were looked up, by name. */
+  /** The record sets that were looked up, by name. Large ones are placeholders. */
   readonly #seen = new Map<string, readonly RecordSet[]>();
   /** The names at or below each child of the names in `#expanded`. */
   readonly #subtrees = new Map<string, string[]>();
   readonly #expanded = new Set<string>();
   readonly #existence = new Map<string, boolean>();
   readonly #wildcardBytes = new Map<readonly RecordSet[], number>();
+  readonly #copied = new Map<string, readonly RecordSet[]>();
   #hasUntracked = false;
 
   constructor(index: Index, zone: string) {
@@ -38,7 +44,8 @@ export class SurroundingRecords {
       return this.#existence.size > 0 && [name, ...ancestorsOf(name, this.#zone)].some(wasAbsent);
     }
     const sets = this.#resolve(name);
-    return name.startsWith("*.") ? !deepEqual(sets, seen) : !deepEqual(outline(sets), outline(seen));
+    if (!name.startsWith("*.")) return !deepEqual(outline(sets), outline(seen));
+    return seen.some(isPlaceholder) || !deepEqual(sets, seen);
   }
 
   /** Describes the record that sends resolvers elsewhere for a name, if there is one. */
@@ -60,16 +67,31 @@ export class SurroundingRecords {
    */
   wildcardCopies(name: string): ReadonlyMap<string, readonly RecordSet[]> {
     const { sets, missing } = this.#wildcardAbove(name);
+    if (missing.length === 0) return new Map();
+    const wildcard = sets[0]!.name;
+    const full = getOrInsert(this.#copied, wildcard, () => this.#resolve(wildcard, (claim) => claim));
     const owners = missing.flatMap((above) => [above, `*.${above}`]);
-    return new Map(owners.map((owner) => [owner, sets.map((set) => ({ ...set, name: owner }))]));
+    return new Map(owners.map((owner) => [owner, full.map((set) => ({ ...set, name: owner }))]));
   }
 
   /** Estimates the memory of `wildcardCopies`. */
   copyBytes(name: string): number {
     const { sets, missing } = this.#wildcardAbove(name);
     if (missing.length === 0) return 0;
-    const bytes = getOrInsert(this.#wildcardBytes, sets, () => 4 * JSON.stringify(sets).length);
+    const bytes = getOrInsert(this.#wildcardBytes, sets, () => 4 * this.#sizeOf(sets));
     return 2 * missing.length * (nameBytes(missing[0]!) + bytes);
+  }
+
+  /** About the length of the full record sets as JSON. */
+  #sizeOf(sets: readonly RecordSet[]): number {
+    let size = JSON.stringify(sets).length;
+    for (const { name, type } of sets.filter(isPlaceholder)) {
+      const claim = this.#index
+        .claimsAt(name)
+        .find((each) => each.type === type && each.bytes > builtBytesMax);
+      if (claim !== undefined) size += claim.bytes - (itemBytes - '"",'.length) * claim.targets.length;
+    }
+    return size;
   }
 
   /** The wildcard that matches a name, if any, and the ancestors of the name that it also matches. */
@@ -95,11 +117,12 @@ export class SurroundingRecords {
   }
 
   /** Thousands of DNSEndpoints can define a name, and only the oldest for each type can be served. */
-  #resolve(name: string): readonly RecordSet[] {
+  #resolve(name: string, transform: (claim: Claim) => Claim = placeholderIfLarge): readonly RecordSet[] {
     const types = new Set<string>();
     const candidates = this.#index
       .claimsAt(name)
-      .filter(({ type, isOwn, isPeerOnly }) => isOwn || isPeerOnly || types.size < types.add(type).size);
+      .filter(({ type, isOwn, isPeerOnly }) => isOwn || isPeerOnly || types.size < types.add(type).size)
+      .map(transform);
     return this.#index.resolve(name, this.#zone, {
       claimsAt: (each) => (each === name ? candidates : undefined),
     }).sets;
@@ -122,6 +145,21 @@ export class SurroundingRecords {
     }
     return this.#subtrees.get(name) ?? [];
   }
+}
+
+/** Marks a placeholder. No served record has it. */
+const placeholderTtl = -1;
+
+/** Keeps only what decides whether the claim is served, and whether it has data. */
+function placeholderIfLarge(claim: Claim): Claim {
+  if (claim.bytes <= builtBytesMax) return claim;
+  const target = claim.targets.find(Boolean)?.slice(0, 64);
+  const labels = fallbackNameLabel in claim.labels ? { [fallbackNameLabel]: "" } : {};
+  return { ...claim, ttl: placeholderTtl, targets: target === undefined ? [] : [target], labels };
+}
+
+function isPlaceholder({ ttl }: RecordSet): boolean {
+  return ttl === placeholderTtl;
 }
 
 /** The child of `ancestor` that a name is at or below. */

@@ -63,3 +63,8 @@ test("a deep name costs more in a DNSEndpoint that a Gslb controls", () => {
     demandOf({ object, source: { key: "a", since: "", isOwn, records } }).bytes;
   assert.ok(bytes(true) > 2.5 * bytes(false));
 });
+
+test("the bitmap of a WKS or NXT record is counted, however its type is spelled", () => {
+  for (const recordType of ["wks", "TYPE11", "nxt", "TYPE30"])
+    assert.ok(recordBytes({ recordType, targets: ["x"] }) > 8_192, recordType);
+});

@@ -1,7 +1,7 @@
 import { utf8Length } from "@meridian/kube";
 import { challengePrefix } from "../decide/acme-challenge.ts";
 import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
-import { countParts } from "../publish/record-size.ts";
+import { bitmapBytes, countParts, nameBytesMax } from "../publish/record-size.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { nameBytes } from "../resources/record-cost.ts";
 
@@ -28,12 +28,12 @@ export function recordBytes({
   const type = canonicalType(recordType ?? "A");
   const labelKeys = Object.keys(labels ?? {});
   const propertyCount = labelKeys.length + (providerSpecific?.length ?? 0);
-  let dataBytes = 0;
-  // One port number in a WKS record (type 11) can take a bitmap of 8 KiB.
-  for (const target of targets ?? []) dataBytes += type === "TYPE11" ? 8_192 : utf8Length(target);
+  // A set over the limit for one name is refused before its bitmaps are built.
+  let dataBytes = Math.min((bitmapBytes(type) ?? 0) * (targets?.length ?? 0), nameBytesMax);
+  for (const target of targets ?? []) dataBytes += utf8Length(target);
   dataBytes += ((expansionByType.get(type) ?? 2) - 1) * Math.max(0, dataBytes - includedDataBytes);
   // An invalid type is quoted in its refusal.
-  let otherBytes = Math.max(0, labelBytes(labels) + 8 * type.length - includedOtherBytes);
+  let otherBytes = Math.max(0, labelBytes(labels) + 8 * (recordType ?? type).length - includedOtherBytes);
   // V8 stores numeric keys in an array with gaps.
   for (const key of labelKeys) if (/^\d+$/.test(key)) otherBytes += 1_024;
   // Every challenge value is kept with the result of its checks, even if it is refused. A real challenge has up to two.

@@ -61,8 +61,8 @@ export function publishedSafeguards(data: string): Safeguards {
 
 /** The first string of a peer's policy that this version cannot apply, such as `strategy=latency`. */
 export function unsupportedSetting(data: string): string | undefined {
-  const applied = stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0), publishedSafeguards(data)));
-  return stringsOf(data).find(
-    (part) => !applied.includes(part) && !/^(?:namespace|host|deleted)=/.test(part),
+  const applied = new Set(
+    stringsOf(publishedPolicyText(parsePublishedPolicy(data, 0), publishedSafeguards(data))),
   );
+  return stringsOf(data).find((part) => !applied.has(part) && !/^(?:namespace|host|deleted)=/.test(part));
 }

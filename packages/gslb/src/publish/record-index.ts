@@ -17,6 +17,7 @@ import {
   type RecordSource,
 } from "./record-claims.ts";
 import { toRecordSet } from "./record-data.ts";
+import { nameBytesMax } from "./record-size.ts";
 
 /** Why some or all of an object's records for a name are not served. */
 export interface EndpointProblem {
@@ -43,8 +44,6 @@ export interface ResolveOptions {
 
 /** Beyond this many conflicts at a name, each DNSEndpoint's is reported only once, and not again when the winner changes. */
 export const trackedConflictsMax = 16;
-/** A name is built in one step. This limits its A records, its AAAA records, and all its other records together. */
-const nameBytesMax = 400_000;
 /** The limit for the addresses of a Gslb's host, which has room for full record sets with weights and parts. */
 const hostBytesMax = 10 * nameBytesMax;
 /** What each type adds to the total of a name. */
