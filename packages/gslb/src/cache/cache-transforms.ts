@@ -1,6 +1,6 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
 import { indexedMax, isExposed } from "../references/exposed-services.ts";
-import { ownAnnotations } from "../resources/gslb-annotations.ts";
+import { checkedAnnotationsMax, ownAnnotations } from "../resources/gslb-annotations.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export const serviceNameLabel = "kubernetes.io/service-name";
@@ -12,7 +12,7 @@ export function trimService({ apiVersion, kind, metadata, spec, status }: Servic
   const { deletionTimestamp } = metadata;
   const labels = firstLabels(metadata.labels);
   const { loadBalancer } = status ?? {};
-  const annotations = ownAnnotations({ metadata });
+  const annotations = ownAnnotations({ metadata }, checkedAnnotationsMax);
   const ports = spec?.ports?.map(({ name, port, targetPort, protocol }) => ({
     port,
     ...omitUndefined({ name, targetPort, protocol: protocol === "TCP" ? undefined : protocol }),

@@ -1,5 +1,6 @@
 import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
 import type { InheritedSettings } from "../policy/policy-setting.ts";
+import { listItemsMax, shortTag } from "../policy/setting-values.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Decision } from "./decision.ts";
 import { answeredClusters, answeredTargets, decisionFor } from "./strategy.ts";
@@ -51,9 +52,12 @@ export function internalTargets(decision: Decision): FamilyTargets {
   return { A: [...new Set(of("A"))], AAAA: [...new Set(of("AAAA"))] };
 }
 
+/** Each part has at least 1% of the answers. */
+const partsMax = 100;
+
 /** The parts that have addresses. `undefined` if the label is not set. */
 export function partsIn(labels: Labels, name: string): readonly AnswerPart[] | undefined {
-  return labels[name]?.split(" ").flatMap((text) => {
+  return labels[name]?.split(" ", partsMax).flatMap((text) => {
     const [, percent, targets] = /^(\d{1,3}):(.+)$/.exec(text) ?? [];
     return targets === undefined ? [] : { percent: Number(percent), targets: targets.split(",") };
   });
@@ -85,6 +89,9 @@ function partsText(parts: readonly AnswerPart[]): string {
 /** The last valid settings in a Gslb's records. */
 export function storedSettings(records: readonly DnsEndpointRecord[] = []): InheritedSettings {
   const listIn = (name: string): readonly string[] | undefined =>
-    records.find(({ labels }) => labels?.[name])?.labels?.[name]?.split(",");
+    records
+      .find(({ labels }) => labels?.[name])
+      ?.labels?.[name]?.split(",", listItemsMax)
+      .map(shortTag);
   return { lastOnlyClusters: listIn(onlyClustersLabel), lastAddressFilter: listIn(addressFilterLabel) };
 }

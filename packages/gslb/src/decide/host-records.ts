@@ -144,6 +144,9 @@ export interface StoredHost {
   readonly published: readonly string[];
 }
 
+/** The operator writes up to two. A tenant can store any number, and each would get the health labels of all the others. */
+const recordsPerNameMax = 4;
+
 /**
  * Finds hosts' records in a stored DNSEndpoint. The records are read once, so that looking up each of many hosts costs
  * the same as looking up one.
@@ -154,7 +157,7 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
     const name = canonicalName(record.dnsName ?? "");
     const named = byName.get(name);
     if (named === undefined) byName.set(name, [record]);
-    else named.push(record);
+    else if (named.length < recordsPerNameMax) named.push(record);
   }
   return (host) => ({
     answers: byName.get(canonicalName(host)) ?? [],

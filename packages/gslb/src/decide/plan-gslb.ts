@@ -7,6 +7,7 @@ import { settingsOf } from "../policy/published-policy.ts";
 import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbServer, GslbStatus } from "../resources/gslb.ts";
+import { hostServicesMax, lastAddresses } from "../resources/status-limits.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
@@ -278,7 +279,13 @@ function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
     if (seen.has(canonicalName(host))) return [];
     seen.add(canonicalName(host));
     const wasHealthy = gslb.status?.serviceHealth[host] === "Healthy";
-    return [{ host, services, isServedWithoutService: wasHealthy && services.length === 0 }];
+    return [
+      {
+        host,
+        services: services.slice(0, hostServicesMax),
+        isServedWithoutService: wasHealthy && services.length === 0,
+      },
+    ];
   });
 }
 
@@ -301,7 +308,7 @@ function addressesByHost(
 }
 
 function sharedAddresses({ gslb, exposed }: GslbSnapshot): FamilyTargets {
-  return exposedOrLast(exposed, gslb.status?.loadBalancer?.exposedIps ?? []);
+  return exposedOrLast(exposed, lastAddresses(gslb.status));
 }
 
 /** Falls back to the last known addresses if the current ones, or those of one family, are unknown. */

@@ -166,8 +166,8 @@ export class AnnotatedIngressController {
     signal: AbortSignal,
   ): Promise<readonly string[]> {
     if (fields.length === 0) return [];
-    const applied = appliedFields(await this.#fetchGslb(ingress, signal)) ?? "";
-    return fields.filter((field) => applied.includes(`"f:${field}"`));
+    const applied = new Set(appliedFields(await this.#fetchGslb(ingress, signal))?.match(/(?<="f:)[^"]+/g));
+    return fields.filter((field) => applied.has(field));
   }
 
   /** Patches the Gslb that has an object's name. */

@@ -11,6 +11,7 @@ import { failoverOrderAnnotation, parseFailoverOrder, tagsIn } from "../policy/f
 import { strategyKind } from "../policy/strategy-table.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import {
+  checkedAnnotationsMax,
   isCopiedAnnotation,
   ownAnnotations,
   primaryAnnotation,
@@ -39,7 +40,8 @@ export function annotatedIngress(ingress: Ingress, current?: Gslb): AnnotatedIng
   if (ownerReferences.some(isGslbReference)) return { result: "nothing" };
   if (type === undefined) {
     // A Gslb of the same name usually refers to the Ingress, and then reports the annotations itself.
-    const names = current === undefined ? Object.keys(ownAnnotations(ingress) ?? {}).sort() : [];
+    const names =
+      current === undefined ? Object.keys(ownAnnotations(ingress, checkedAnnotationsMax) ?? {}).sort() : [];
     if (names.length === 0) return { result: "nothing" };
     const problem = `this Ingress has no annotation ${strategyAnnotation}, so ${listed(names)} ${names.length === 1 ? "has" : "have"} no effect on it; add that annotation, or annotate the Gslb instead`;
     return { result: "ignored", problem };
@@ -116,7 +118,7 @@ export function isAdoptable(gslb: Gslb, desired: Gslb): boolean {
 /** Whether Helm, Argo CD or Flux has marked an object as its own. */
 function isDeployed({ metadata: { labels, annotations } }: Gslb): boolean {
   const markers = /^app\.kubernetes\.io\/(managed-by|instance)$|(^|\.)(helm\.sh|argoproj\.io|fluxcd\.io)\//;
-  return Object.keys({ ...labels, ...annotations }).some((key) => markers.test(key));
+  return [labels, annotations].some((each = {}) => Object.keys(each).some((key) => markers.test(key)));
 }
 
 function hasDesiredSettings({ metadata, spec }: Gslb, desired: Gslb): boolean {
@@ -137,7 +139,8 @@ export function extraFields(gslb: Gslb, desired: Gslb): readonly string[] {
     ...(spec?.strategy?.primaryGeoTag === undefined ? [] : ["primaryGeoTag"]),
     ...Object.keys(metadata.annotations ?? {}).filter(isCopiedAnnotation),
   ];
-  return fieldsOf(gslb).filter((field) => !fieldsOf(desired).includes(field));
+  const wanted = new Set(fieldsOf(desired));
+  return fieldsOf(gslb).filter((field) => !wanted.has(field));
 }
 
 /** The merge patch that removes such fields from a Gslb. */

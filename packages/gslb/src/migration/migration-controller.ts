@@ -114,7 +114,7 @@ export class LegacyMigrationController {
       isDeleting: legacy.metadata.deletionTimestamp !== undefined,
       isRequested: isMigrationRequested(legacy),
       isMigrated: isMigrated(legacy),
-      successor: successor && { differences: specDifferences(legacy, successor) },
+      successor: successor && { differences: isMigrated(legacy) ? [] : specDifferences(legacy, successor) },
     });
     const ours = { object: legacy, finalizer: migrationFinalizer, signal };
     if (step.finalizer === "keep") {

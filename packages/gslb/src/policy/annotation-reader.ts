@@ -2,8 +2,12 @@ import { parseGoDuration } from "@meridian/kube";
 import { parseNumber, type NumberRange } from "@meridian/runtime";
 import { unsliced } from "@meridian/runtime/internal";
 import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
+import { counted } from "../text/phrases.ts";
+import { shortText } from "../text/short-text.ts";
 
 const shownLengthMax = 80;
+/** More than any valid value needs. A reconcile parses each annotation several times. */
+const parsedLengthMax = 16_384;
 
 interface Safeguard<T> {
   readonly rule: string;
@@ -45,7 +49,7 @@ export class AnnotationReader {
    */
   read<T>(name: string, rule: string, parse: (text: string) => T | undefined): T | undefined {
     if (!this.has(name)) return undefined;
-    const value = parse(this.text(name));
+    const value = this.#parse(name, parse);
     if (value === undefined) this.forbid(name, `it is ${this.#shown(name)}; it must be ${rule}`);
     return value;
   }
@@ -56,17 +60,23 @@ export class AnnotationReader {
    */
   readSafeguard<T>(name: string, { rule, parse, safe, effect }: Safeguard<T>): T | undefined {
     if (!this.isSet(name)) return undefined;
-    const value = parse(this.text(name));
+    const value = this.#parse(name, parse);
     if (value !== undefined) return value;
     this.problems.push(`annotation ${name} is ${this.#shown(name)}, so ${effect}; it must be ${rule}`);
     return safe;
+  }
+
+  #parse<T>(name: string, parse: (text: string) => T | undefined): T | undefined {
+    const text = this.text(name);
+    return text.length > parsedLengthMax ? undefined : parse(text);
   }
 
   #shown(name: string): string {
     // Request headers often hold a credential.
     if (name === healthCheckAnnotations.headers) return "invalid";
     const text = this.text(name);
-    return JSON.stringify(text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text);
+    if (text.length > parsedLengthMax) return `longer than ${counted(parsedLengthMax, "character")}`;
+    return JSON.stringify(shortText(text, shownLengthMax));
   }
 
   /** Reports the annotation if it is present. `why` completes the sentence "it is ignored because ...". */

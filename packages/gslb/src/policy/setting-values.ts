@@ -1,5 +1,6 @@
 import { unsliced } from "@meridian/runtime/internal";
 import { isGeoTag } from "../names/geo-tag.ts";
+import { shortText } from "../text/short-text.ts";
 
 /** Keeps the policy that is published for each host small. */
 export const listItemsMax = 64;
@@ -22,9 +23,7 @@ export function areDistinctTags(tags: readonly string[]): boolean {
 
 /** Truncates a geo tag that is too long to be published. The result is still too long to publish, and matches no cluster. */
 export function shortTag(text: string): string {
-  if (text.length <= txtValueLengthMax) return text;
-  // Half of a surrogate pair could not be escaped.
-  return unsliced(`${text.slice(0, txtValueLengthMax).replace(/\p{Surrogate}$/u, "")}...`);
+  return shortText(text, txtValueLengthMax);
 }
 
 /** Escapes a geo tag for a TXT string. The spec may hold any text. */

@@ -20,6 +20,7 @@ import { probeFacts } from "../references/probe-facts.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { lastAddresses } from "../resources/status-limits.ts";
 import { endpointProblem } from "../status/desired-dns-endpoint.ts";
 import type { HostClaims } from "./host-claims.ts";
 
@@ -80,7 +81,7 @@ export class SnapshotBuilder {
     const key = objectKey(gslb.metadata);
     const problem = endpointProblem(sources.cache.endpoints.lister.get(key), gslb);
     const exposed = this.#exposed({ gslb, resolved }, state);
-    const lastKnown = gslb.status?.loadBalancer?.exposedIps ?? [];
+    const lastKnown = lastAddresses(gslb.status);
     const { reference } = state;
     return {
       gslb,

@@ -1,9 +1,12 @@
 import type { Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { labelLengthMax } from "../names/dns-name.ts";
 import { serviceObjects } from "../resources/object-kind.ts";
+import { hostServicesMax } from "../resources/status-limits.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { counted } from "../text/phrases.ts";
+import { shortText } from "../text/short-text.ts";
 import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
 import type { RecordedReads } from "./reference-source.ts";
 import { hostsAndBackends, itemCost, textCost, TooComplexError, valueCost } from "./resolution-cost.ts";
@@ -19,8 +22,8 @@ interface CheckedBackend {
 
 /** Limits chains of ExternalName Services, which can form a loop. */
 const aliasesMax = 8;
-/** A host is planned in one step, which reads all its Services. */
-const hostServicesMax = 1_000;
+/** Each host keeps the descriptions of its unverifiable backends, for messages. */
+const descriptions = { countMax: 5, lengthMax: 200 };
 
 interface BackendOptions {
   readonly assumesHealthy: boolean;
@@ -62,7 +65,7 @@ export class BackendServices {
     const unverifiable = new Set<string>();
     for (const backend of backends) {
       if (!this.#checked.has(backend)) yield;
-      const checked = getOrInsert(this.#checked, backend, () => this.#check(backend));
+      const checked = getOrInsert(this.#checked, backend, () => withShortNames(this.#check(backend)));
       const { service } = checked;
       const name = checked.unverifiable ?? service?.name ?? "";
       this.#reads.cost.checkName(name);
@@ -82,7 +85,7 @@ export class BackendServices {
     if (unverifiable.size > 0)
       return this.#options.assumesHealthy
         ? { ...found, isServedWithoutService: true }
-        : { ...found, unverifiable: [...unverifiable] };
+        : { ...found, unverifiable: describeFirst([...unverifiable]) };
     if (backends.length === 0 || !hasOnlyResponses) return found;
     this.#notes.add("a host that only has redirects or fixed responses is healthy without any Service");
     return { ...found, isServedWithoutService: true };
@@ -113,6 +116,7 @@ export class BackendServices {
       return { service: { namespace, name, isUnverifiable: true }, unverifiable: backend.otherwise };
     if (service === undefined) return { service: { namespace, name } };
     if (service.spec?.type === "ExternalName") return this.#followAliases(backend, service);
+    for (const text of [backend.subset, port]) this.#reads.cost.checkName(String(text));
     if (backend.subset)
       this.#notes.add(
         `the health of subset ${backend.subset} is based on all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
@@ -154,6 +158,24 @@ export class BackendServices {
   #service({ namespace, name }: ServiceBackend): Service | undefined {
     return this.#reads.get(serviceObjects, `${namespace}/${name}`);
   }
+}
+
+/** No Service has a longer name or namespace, and the status would repeat it for each host. */
+function withShortNames(checked: CheckedBackend): CheckedBackend {
+  const { service } = checked;
+  if (service === undefined) return checked;
+  const [namespace, name] = [
+    shortText(service.namespace, labelLengthMax),
+    shortText(service.name, labelLengthMax),
+  ];
+  return { ...checked, service: { ...service, namespace, name } };
+}
+
+function describeFirst(backends: readonly string[]): readonly string[] {
+  const first = backends
+    .slice(0, descriptions.countMax)
+    .map((each) => shortText(each, descriptions.lengthMax));
+  return backends.length > first.length ? [...first, `and ${backends.length - first.length} more`] : first;
 }
 
 function isResponse(backend: Backend): boolean {

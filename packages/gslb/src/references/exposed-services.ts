@@ -13,6 +13,10 @@ export function externalAddresses(service: Service): readonly LoadBalancerIngres
   return assigned.length > 0 ? assigned : (service.spec?.externalIPs ?? []).map((ip) => ({ ip }));
 }
 
+export function hasExternalAddresses(service: Service): boolean {
+  return assignedAddresses(service).length > 0 || (service.spec?.externalIPs ?? []).length > 0;
+}
+
 function assignedAddresses({ spec, status }: Service): readonly LoadBalancerIngress[] {
   return spec?.type === "LoadBalancer" ? (status?.loadBalancer?.ingress ?? []) : [];
 }

@@ -1,6 +1,7 @@
 import { controllerOf, objectKey, type KubeObject } from "@meridian/kube";
 import { defaultTtlSeconds } from "../decide/gslb-policy.ts";
 import {
+  checkedAnnotationsMax,
   isIngressAnnotation,
   ownAnnotations,
   primaryAnnotation,
@@ -23,18 +24,19 @@ const warningsMax = 10;
  * Gslb misleads nobody, and k8gb leaves such copies on Ingresses.
  */
 export function misplacedAnnotations(gslb: Gslb, objects: Iterable<KubeObject>): readonly string[] {
-  return [gslb, ...objects]
-    .flatMap((object) =>
-      Object.entries(ownAnnotations(object) ?? {})
-        .filter(([name, value]) => settingOf(gslb, name) !== value.trim() && !isApplied(name, object))
-        .map(([name]) => {
-          const field = specFields[name];
-          const remedy =
-            field === undefined ? "move it to the Gslb" : `set spec.strategy.${field} of the Gslb instead`;
-          return `annotation ${name} has no effect on ${object.kind} ${objectKey(object.metadata)}; ${remedy}`;
-        }),
-    )
-    .slice(0, warningsMax);
+  const warnings: string[] = [];
+  for (const object of [gslb, ...objects])
+    for (const [name, value] of Object.entries(ownAnnotations(object, checkedAnnotationsMax) ?? {})) {
+      if (settingOf(gslb, name) === value.trim() || isApplied(name, object)) continue;
+      const field = specFields[name];
+      const remedy =
+        field === undefined ? "move it to the Gslb" : `set spec.strategy.${field} of the Gslb instead`;
+      warnings.push(
+        `annotation ${name} has no effect on ${object.kind} ${objectKey(object.metadata)}; ${remedy}`,
+      );
+      if (warnings.length === warningsMax) return warnings;
+    }
+  return warnings;
 }
 
 function settingOf({ metadata, spec }: Gslb, annotation: string): string | undefined {

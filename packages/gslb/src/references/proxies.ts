@@ -6,7 +6,7 @@ import type { Gslb } from "../resources/gslb.ts";
 import { servicesAt } from "./exposed-services.ts";
 import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { slicesServing, targetPortsIn, type ServicePort } from "./service-ports.ts";
+import { candidatePorts, slicesServing, targetPortsIn, type ServicePort } from "./service-ports.ts";
 
 /** The ports of a Service through which a host's traffic reaches a proxy. */
 export interface Proxy {
@@ -67,7 +67,9 @@ export function proxiesAmong(
   const candidates = services.flatMap((service) => {
     const all = service.spec?.ports ?? [];
     reads.spendOnService(objectKey(service.metadata), 8 + all.length);
-    const ports = all.filter((port) => (port.protocol ?? "TCP") === protocol);
+    const ports = candidatePorts(all, wantedNames, [...numbers, ...httpPort.numbers]).filter(
+      (port) => (port.protocol ?? "TCP") === protocol,
+    );
     return ports.length > 0 ? { service, ports } : [];
   });
   for (const rule of rules) {

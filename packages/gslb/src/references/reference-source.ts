@@ -58,6 +58,9 @@ export interface Selection<T extends KubeObject = KubeObject> {
   readonly namespace?: string | undefined;
 }
 
+/** These objects stay decoded until the reference is resolved. */
+const annotatedMax = 10;
+
 /**
  * Reads from a source and records every lookup, whether or not it found anything. Only a change to a recorded
  * dependency can change the result.
@@ -69,7 +72,7 @@ export class RecordedReads {
   readonly #objects = new Set<string>();
   readonly #selections: Selection[] = [];
   readonly #kinds = new Set<string>();
-  #annotated: Map<string, KubeObject> | undefined;
+  readonly #annotated: KubeObject[] = [];
   /** The exposed Services whose decoding has been counted. */
   #exposed: Set<string> | undefined;
 
@@ -93,9 +96,9 @@ export class RecordedReads {
     return this.#kinds;
   }
 
-  /** The objects from `get` that have annotations for Meridian. */
+  /** The first objects from `get` that have annotations for Meridian. */
   get annotated(): Iterable<KubeObject> {
-    return this.#annotated?.values() ?? [];
+    return this.#annotated;
   }
 
   /** The number of recorded dependencies. It never decreases. */
@@ -109,23 +112,33 @@ export class RecordedReads {
   }
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
-    this.#kinds.add(kindName(kind));
-    this.cost.checkName(key);
-    const dependency = objectDependency(kind, key);
-    const isFirst = !this.#objects.has(dependency);
-    this.#objects.add(dependency);
-    const object = this.#source.get(kind, key);
-    if (isFirst) this.#spendOnObject(object);
-    if (object !== undefined && ownAnnotations(object) !== undefined)
-      (this.#annotated ??= new Map()).set(dependency, object);
-    return object;
+    return this.#get(kind, key, { isCounted: true });
   }
 
   /** Gets a Service that was found to be the proxy's. See `spendOnService`. */
   proxyService(key: string): Service | undefined {
-    // Only the first read of a dependency is counted.
-    if (!this.#isOwn(key)) this.#objects.add(objectDependency(serviceObjects, key));
-    return this.get(serviceObjects, key);
+    return this.#get(serviceObjects, key, { isCounted: this.#isOwn(key) });
+  }
+
+  #get<T extends KubeObject>(
+    kind: ObjectKind<T>,
+    key: string,
+    { isCounted }: { readonly isCounted: boolean },
+  ): T | undefined {
+    this.#kinds.add(kindName(kind));
+    this.cost.checkName(key);
+    const dependency = objectDependency(kind, key);
+    const object = this.#source.get(kind, key);
+    if (this.#objects.has(dependency)) return object;
+    this.#objects.add(dependency);
+    if (isCounted) this.#spendOnObject(object);
+    if (
+      object !== undefined &&
+      this.#annotated.length < annotatedMax &&
+      ownAnnotations(object, 1) !== undefined
+    )
+      this.#annotated.push(object);
+    return object;
   }
 
   /** Call it after `get`, which records the dependency. */

@@ -19,6 +19,7 @@ import {
 import { withAddressHealth } from "./addresses/address-health.ts";
 import { hostAddresses } from "./addresses/host-addresses.ts";
 import { resolveInSteps, resolveReference } from "./resolve-reference.ts";
+import { candidatePorts } from "./service-ports.ts";
 
 const times = <T>(count: number, make: (index: number) => T) =>
   Array.from({ length: count }, (_, index) => make(index));
@@ -68,6 +69,35 @@ const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> 
         metadata: { namespace: "other", name },
         spec: { from: [], to: times(16, () => ({ group: "", kind: "Service" })) },
       })),
+    ],
+  ],
+  "an ALB action with many target groups": [
+    /values in its ALB actions/,
+    () => {
+      const action = JSON.stringify({
+        type: "forward",
+        forwardConfig: { targetGroups: times(85_000, () => ({})) },
+      });
+      const { metadata, ...rest } = ingress([
+        { host: "a.x", http: { paths: [path("a", { name: "use-annotation" })] } },
+      ]);
+      return [
+        {
+          ...rest,
+          metadata: { ...metadata, annotations: { "alb.ingress.kubernetes.io/actions.a": action } },
+        },
+      ];
+    },
+  ],
+  "a long list of Istio Gateways": [
+    /entries in spec.gateways/,
+    () => [virtualService({ hosts: hosts(1), gateways: names(20_000), ...toHosts("s") })],
+  ],
+  "a long port name": [
+    /a name with over 1,000 characters/,
+    () => [
+      ingress([{ host: "a.x", http: { paths: [path("s", { name: "p".repeat(2_000) })] } }]),
+      object("v1", "Service", { name: "s" }),
     ],
   ],
   "hosts that share many Services": [/hosts and Services/, () => [sharedPaths(5_000, names(900))]],
@@ -240,4 +270,49 @@ test("only Services in the Gslb's own namespace can make the check of its proxy 
     );
   };
   assert.deepEqual([reasonsWith("demo"), reasonsWith("other")], [["TooComplex"], undefined]);
+});
+
+const longNames = names(900).map((name) => name.padEnd(900, "x"));
+
+for (const [name, lengthMax, objects] of [
+  [
+    "unverifiable backends",
+    2_000,
+    [
+      ingress([
+        {
+          host: "a.x",
+          http: { paths: longNames.map((name) => ({ backend: { resource: { kind: "B", name } } })) },
+        },
+      ]),
+    ],
+  ],
+  ["Services with invalid names", 900 * 100, [sharedPaths(1, longNames)]],
+  ["missing Gateways", 20_000, [virtualService({ hosts: hosts(1), gateways: names(900), ...toHosts("s") })]],
+  [
+    "Traefik entry points",
+    2_000,
+    [
+      traefik("IngressRoute", {
+        entryPoints: [...names(900), ...longNames],
+        routes: [{ match: "Host(`a.x`)" }],
+      }),
+    ],
+  ],
+] as const)
+  test(`a host keeps little text about many ${name}`, () => {
+    const { outcome } = resolve(objects);
+    assert.equal(outcome.kind, "resolved");
+    const { length } = JSON.stringify(outcome);
+    assert.ok(length < lengthMax, `${length} characters`);
+  });
+
+test("a long list of ports is narrowed to those that can match", () => {
+  const wanted = [
+    { port: 8080 },
+    { name: "web", port: 9000 },
+    { port: 9001, targetPort: 8080 },
+    { port: 9002, targetPort: "http" },
+  ];
+  assert.deepEqual(candidatePorts([...ports(5_000), ...wanted], new Set(["web"]), [8080]), wanted);
 });

@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { listOf, shortTag } from "../policy/setting-values.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { joinMessages } from "../text/short-text.ts";
 import { exposedAddresses } from "./addresses/exposed-addresses.ts";
 import { annotatedHost } from "./kinds/reference-kind.ts";
 import { ruleMatchers } from "./kinds/traefik/rule-matchers.ts";
@@ -34,6 +35,7 @@ for (const [name, parse] of Object.entries({
   "an annotation's value": () => new AnnotationReader({ a: padded("app.example.com") }).text("a"),
   "a list item": () => listOf(padded("198.51.100.100")),
   "a truncated geo tag": () => shortTag(padded("eu")),
+  "a truncated message": () => joinMessages([padded("a"), padded("b")]),
   "an exposed address": () => addressesOf(annotated("k8gb.io/exposed-ip-addresses", "198.51.100.100")),
   "an exposed host name": () => addressesOf(annotated("k8gb.io/exposed-hostnames", "lb.example.com")),
   "an annotated host": () => annotatedHost(annotated("k8gb.io/hostname", "app.example.com"), "Service"),

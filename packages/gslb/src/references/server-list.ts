@@ -10,6 +10,7 @@ import {
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
+import { joinMessages } from "../text/short-text.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
@@ -22,6 +23,9 @@ export interface ServerList {
   readonly notes: readonly string[];
   readonly proxies: readonly GslbProxy[];
 }
+
+/** Limits `status.proxies`, which would otherwise have an entry for each combination of Gateway and Service. */
+const proxiesMax = 256;
 
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
 export function* serverList(
@@ -80,7 +84,7 @@ export function* serverList(
 function proxiesOf(rules: readonly HostRouting[]): readonly GslbProxy[] {
   const found = new Map<string, GslbProxy>();
   for (const { gateway, proxies = [] } of distinct(rules.map(({ frontend }) => frontend)))
-    for (const service of proxies)
+    for (const service of proxies.slice(0, proxiesMax - found.size))
       found.set(`${gateway} ${service}`, gateway === undefined ? { service } : { service, gateway });
   return [...found.values()];
 }
@@ -104,12 +108,15 @@ function frontendState(frontends: readonly Frontend[]): FrontendState {
   if (running.length === 0)
     return {
       ...state,
-      outage: distinct(frontends.map((each) => each.outage ?? each.proxyOutage)).join("; "),
+      outage: joinMessages(distinct(frontends.map((each) => each.outage ?? each.proxyOutage))),
     };
   if (running.some(({ unready }) => unready === undefined)) return state;
   // Only this state may be mistaken. For the others, the annotation would publish a cluster that is down.
   const advice = `if clients can reach it nevertheless, as behind NAT, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true"`;
-  return { ...state, unready: `${distinct(running.map(({ unready }) => unready)).join("; ")} (${advice})` };
+  return {
+    ...state,
+    unready: `${joinMessages(distinct(running.map(({ unready }) => unready)))} (${advice})`,
+  };
 }
 
 function distinct<T>(values: readonly (T | undefined)[]): readonly T[] {

@@ -48,6 +48,27 @@ export function targetPortsIn(slices: readonly SliceSummary[]): (port: ServicePo
     hasNamedTarget(port) ? (byName.get(nameOf(port)) ?? []) : [Number(port.targetPort || port.port)];
 }
 
+/** Limits each kind of match in `candidatePorts`. */
+const candidatesMax = 100;
+
+/**
+ * Narrows a long list to the ports that may have one of these names or numbers, as their own or their target's. Any namespace
+ * can put a Service with thousands of ports at a proxy's address, and it is searched for each listener.
+ */
+export function candidatePorts(
+  ports: readonly ServicePort[],
+  names: ReadonlySet<string>,
+  numbers: readonly number[],
+): readonly ServicePort[] {
+  if (ports.length <= candidatesMax) return ports;
+  let [numericTargets, namedTargets] = [0, 0];
+  return ports.filter(({ name = "", port, targetPort }) => {
+    if (numbers.includes(port) || (names.size > 0 && names.has(name))) return true;
+    if (typeof targetPort === "string") return ++namedTargets <= candidatesMax;
+    return targetPort !== undefined && numbers.includes(targetPort) && ++numericTargets <= candidatesMax;
+  });
+}
+
 function portsByName(slices: readonly SliceSummary[]): ReadonlyMap<string, readonly number[]> {
   const byName = new Map<string, number[]>();
   for (const { ports } of slices)

@@ -88,13 +88,18 @@ export const k8gbAnnotations: readonly string[] = [
   ttlAnnotation,
 ];
 
-/** An object's annotations that are meant for Meridian, or `undefined` if it has none. */
-export function ownAnnotations({
-  metadata,
-}: Pick<KubeObject, "metadata">): Readonly<Record<string, string>> | undefined {
-  if (metadata.annotations === undefined) return undefined;
-  const own = Object.entries(metadata.annotations).filter(
-    ([name]) => isCopiedAnnotation(name) || k8gbAnnotations.includes(name),
+/** Warnings about annotations on the wrong object consider only this many of each object. */
+export const checkedAnnotationsMax = 100;
+
+/** An object's first `max` annotations that are meant for Meridian, or `undefined` if it has none. */
+export function ownAnnotations(
+  { metadata: { annotations } }: Pick<KubeObject, "metadata">,
+  max: number = Infinity,
+): Readonly<Record<string, string>> | undefined {
+  if (annotations === undefined) return undefined;
+  const names = Object.keys(annotations).filter(
+    (name) => isCopiedAnnotation(name) || k8gbAnnotations.includes(name),
   );
-  return own.length === 0 ? undefined : Object.fromEntries(own);
+  if (names.length === 0) return undefined;
+  return Object.fromEntries(names.slice(0, max).map((name) => [name, annotations[name]!]));
 }

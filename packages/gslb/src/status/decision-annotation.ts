@@ -147,11 +147,13 @@ function settledPart(
   current: DecisionRecord,
 ): object {
   const unsettledPeers = unsettledPeersOf(current);
-  const unchecked = (current.local?.check?.addresses ?? [])
-    .filter(({ state }) => state === "unknown")
-    .map(({ address }) => address);
+  const unchecked = new Set(
+    (current.local?.check?.addresses ?? [])
+      .filter(({ state }) => state === "unknown")
+      .map(({ address }) => address),
+  );
   const addresses = local?.check?.addresses.map((each) =>
-    unchecked.includes(each.address) ? each.address : each,
+    unchecked.has(each.address) ? each.address : each,
   );
   return {
     ...rest,

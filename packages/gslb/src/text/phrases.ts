@@ -1,3 +1,8 @@
+import { shortText } from "./short-text.ts";
+
+/** Enough for any valid `namespace/name`. */
+const nameLengthMax = 320;
+
 /** "eu", "eu and us", "eu, us and za". */
 export function listed(names: readonly string[]): string {
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
@@ -9,9 +14,10 @@ export function listedAre(names: readonly string[]): string {
 }
 
 /** "a, b and 3 more". */
-export function truncatedList(names: readonly string[], max: number): string {
+export function truncatedList(names: readonly string[], max = 10): string {
   const more = names.length > max ? ` and ${names.length - max} more` : "";
-  return `${names.slice(0, max).join(", ")}${more}`;
+  const shown = names.slice(0, max).map((name) => shortText(name, nameLengthMax));
+  return `${shown.join(", ")}${more}`;
 }
 
 /** "1 host", "10,000 hosts". */

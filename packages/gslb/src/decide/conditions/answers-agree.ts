@@ -1,6 +1,7 @@
 import { findCondition } from "@meridian/kube";
 import { groupBy } from "../../text/group-by.ts";
 import { truncatedList } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import { describeDifference } from "../describe-difference.ts";
 import { namedHostsMax } from "../difference.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
@@ -28,6 +29,6 @@ export function answersAgree(
     const { message, remedy } = describeDifference(group[0].each, truncatedList(hosts, namedHostsMax));
     return `${message}; ${remedy[0]!.toLowerCase()}${remedy.slice(1, -1)}`;
   });
-  const message = [...new Set(messages)].join("; ");
+  const message = joinMessages(new Set(messages));
   return outcome("AnswersAgree", "False", { reason: groups[0]![0].each.cause, message });
 }

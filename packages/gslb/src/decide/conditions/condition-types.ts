@@ -1,5 +1,6 @@
 import { setCondition, type Condition } from "@meridian/kube";
 import type { GslbConditionType } from "../../resources/gslb.ts";
+import { shortText } from "../../text/short-text.ts";
 
 /** A condition without its transition time and observed generation. */
 export interface ConditionOutcome {
@@ -43,8 +44,6 @@ export function isAlias({ type }: Pick<Condition, "type">): boolean {
   return type === "PeersHaveGslb";
 }
 
-/** Messages are truncated: a list of thousands of hosts is unreadable, and Events have a size limit. */
-const messageLengthMax = 900;
 /** More sentences than this would be truncated, so they need not be built. */
 export const messagePartsMax = 100;
 
@@ -57,9 +56,7 @@ export function outcome(
   status: ConditionOutcome["status"],
   why: { readonly reason: string; readonly message: string },
 ): ConditionOutcome {
-  const { reason, message } = why;
-  const isLong = message.length > messageLengthMax;
-  return { type, status, reason, message: isLong ? `${message.slice(0, messageLengthMax)}...` : message };
+  return { type, status, reason: why.reason, message: shortText(why.message) };
 }
 
 /** Reasons that only follow from another condition. */

@@ -1,4 +1,5 @@
 import { hasTargets, publicTargets } from "../../names/address-family.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import type { HostPlan } from "../host-plan.ts";
 import type { DeferralRule } from "../decision.ts";
 import { fallbackText, isDeferralRule } from "../strategy.ts";
@@ -22,7 +23,7 @@ export function diverted(hosts: readonly HostPlan[]): ConditionOutcome | undefin
   // An outage comes first, so that another host's drain cannot hide it.
   const causes = outages.concat(deferrals.slice(0, messagePartsMax));
   if (causes.length === 0) return undefined;
-  const message = causes.map((cause) => cause.message).join("; ");
+  const message = joinMessages(causes.map((cause) => cause.message));
   return outcome("Diverted", "True", { reason: causes[0]!.reason, message });
 }
 

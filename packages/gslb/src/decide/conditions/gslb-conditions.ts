@@ -7,6 +7,8 @@ import { unknownAnnotations } from "../../policy/known-annotations.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Steps } from "../../tasks/steps.ts";
+import { truncatedList } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import { isTooLarge } from "../../text/stored-messages.ts";
 import {
   ineffectiveStrategy,
@@ -76,13 +78,13 @@ const conditions: readonly ((
 
 function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined) {
-    const message = policy.problems.map((problem) => problem.message).join("; ");
+    const message = joinMessages(policy.problems.map((problem) => problem.message));
     return outcome("Accepted", "False", { reason: "InvalidSpec", message });
   }
   if (snapshot.overBudget !== undefined)
     return outcome("Accepted", "False", { reason: "OverBudget", message: snapshot.overBudget });
   if (refused.length > 0) {
-    const message = [...(policy.ignored ?? []), ...refused.map((host) => host.message)].join("; ");
+    const message = joinMessages([...(policy.ignored ?? []), ...refused.map((host) => host.message)]);
     return outcome("Accepted", "False", { reason: refused[0]!.reason, message });
   }
   const ineffective = [
@@ -94,12 +96,12 @@ function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFact
   const ignored = [...(policy.ignored ?? []), ...hosts.flatMap(({ aliasProblem }) => aliasProblem ?? [])];
   if (ignored.length > 0) {
     // A misspelled annotation often makes another one invalid.
-    const message = [...ignored, ...ineffective].join("; ");
+    const message = joinMessages([...ignored, ...ineffective]);
     return outcome("Accepted", "False", { reason: "InvalidAnnotation", message });
   }
   const unknown = unknownClusterProblems(policy.policy, snapshot);
   if (unknown.length > 0)
-    return outcome("Accepted", "False", { reason: "UnknownCluster", message: unknown.join("; ") });
+    return outcome("Accepted", "False", { reason: "UnknownCluster", message: joinMessages(unknown) });
   if (hostCount === 0 && snapshot.reference.kind === "resolved")
     return outcome("Accepted", "False", {
       reason: "NoHosts",
@@ -113,7 +115,7 @@ function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFact
   ];
   if (warnings.length === 0)
     return satisfied("Accepted", "the spec is valid and there are no host conflicts");
-  return outcome("Accepted", "True", { reason: "AcceptedWithWarnings", message: warnings.join("; ") });
+  return outcome("Accepted", "True", { reason: "AcceptedWithWarnings", message: joinMessages(warnings) });
 }
 
 export function mixedAddressWarnings(
@@ -162,17 +164,17 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
   }
   if (problems.length > 0) {
     // A missing Gateway is both an outage and an address problem, and the first message contains the second.
-    const messages = [...new Set(problems.map((problem) => problem.message))];
-    const outages = [...new Set(hosts.flatMap(({ outage }) => outage ?? []))];
-    const message = messages
-      .filter((each) => !outages.some((outage) => outage !== each && outage.startsWith(each)))
-      .join("; ");
+    const messages = [...new Set(problems.map((problem) => problem.message))].slice(0, messagePartsMax);
+    const outages = [...new Set(hosts.flatMap(({ outage }) => outage ?? []))].slice(0, messagePartsMax);
+    const message = joinMessages(
+      messages.filter((each) => !outages.some((outage) => outage !== each && outage.startsWith(each))),
+    );
     return outcome("ResolvedRefs", "False", { reason: problems[0]!.reason, message });
   }
-  const message = [
+  const message = joinMessages([
     `all references are resolved; addresses come from ${snapshot.exposed.source}`,
     ...new Set(notes),
-  ].join("; ");
+  ]);
   return satisfied("ResolvedRefs", message);
 }
 
@@ -207,7 +209,7 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
   const messages = unhealthy
     .slice(0, messagePartsMax)
     .map((host) => unhealthyMessage(host, policy.policy?.minReady));
-  return outcome("Healthy", "False", { reason, message: [...messages, ...unaddressed].join("; ") });
+  return outcome("Healthy", "False", { reason, message: joinMessages([...messages, ...unaddressed]) });
 }
 
 /** Explains why a host is not healthy. `NotFound` alone does not say what is missing or how to fix it. */
@@ -226,12 +228,12 @@ function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): strin
     return `${host} is ${health}: Service ${objectKey(short)} has fewer ready endpoints than ${minReadyAnnotation} requires (${minReady.value}${minReady.unit === "percent" ? "%" : ""})`;
   if (health !== "NotFound") {
     const unready = services.filter(({ state }) => state === "unhealthy").map(objectKey);
-    return `${host} is ${health}: no ready endpoint in Service ${unready.join(", ")} (check its Pods and selector)`;
+    return `${host} is ${health}: no ready endpoint in Service ${truncatedList(unready)} (check its Pods and selector)`;
   }
   const missing = services.filter(({ state, isRefused = false }) => state === "notFound" && !isRefused);
   if (missing.length === 0)
     return `${host} has no usable backend; ResolvedRefs names any wrong port or reference; otherwise check the routes for weights of 0 and fixed error responses`;
-  const names = missing.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
+  const names = truncatedList(missing.map(objectKey));
   return `${host} has no backend: Service ${names} not found (create it or correct the backend)`;
 }
 
@@ -296,7 +298,7 @@ function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | 
   const parts = [...missing.keys()]
     .sort()
     .map((tag) => `${tag} has no Gslb for ${missing.get(tag)!.join(", ")}`);
-  const message = `${parts.join("; ")}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
+  const message = `${joinMessages(parts)}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }
 
@@ -328,7 +330,7 @@ function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutc
   if (snapshot.endpointProblem !== undefined) return outcome("Programmed", "False", snapshot.endpointProblem);
   const { recordRefusals = [] } = snapshot;
   if (recordRefusals.length > 0) {
-    const message = recordRefusals.map((refusal) => refusal.message).join("; ");
+    const message = joinMessages(recordRefusals.map((refusal) => refusal.message));
     return outcome("Programmed", "False", { reason: "RecordRefused", message });
   }
   // This goes before a rejected write, which the same addresses can cause, because it changes the answers.

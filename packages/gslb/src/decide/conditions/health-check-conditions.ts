@@ -1,11 +1,12 @@
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
-import { listed } from "../../text/phrases.ts";
+import { listed, truncatedList } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import { isProbed, outsideVerdictText } from "../health/check-text.ts";
 import { failingAddresses, type CheckedAddress } from "../health/health-check-plan.ts";
 import { isVote } from "../health/outside-verdicts.ts";
 import { checkText } from "../health/health-check-settings.ts";
 import type { HostPlan } from "../host-plan.ts";
-import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 
 const networksSetting = "MERIDIAN_HEALTH_CHECK_NETWORKS";
 
@@ -19,10 +20,12 @@ export function healthChecksPassing(hosts: readonly HostPlan[]): ConditionOutcom
   const addresses = hosts.flatMap(({ check }) => check?.addresses ?? []);
   const named = (test: (checked: CheckedAddress) => boolean): string =>
     [...new Set(addresses.filter(test).map(({ address }) => address))].join(", ");
-  const problems = hosts.flatMap((host) => {
+  const problems: { readonly reason: string; readonly message: string }[] = [];
+  for (const host of hosts) {
     const text = failingText(host);
-    return text === undefined ? [] : [{ reason: "HealthCheckFailing", message: `${host.host}: ${text}` }];
-  });
+    if (text !== undefined) problems.push({ reason: "HealthCheckFailing", message: `${host.host}: ${text}` });
+    if (problems.length === messagePartsMax) break;
+  }
 
   const disabled = addresses.find(({ state }) => state === "disabled");
   // With outside observers, a cluster need not probe its own addresses.
@@ -50,7 +53,7 @@ export function healthChecksPassing(hosts: readonly HostPlan[]): ConditionOutcom
   if (first !== undefined)
     return outcome("HealthChecksPassing", "False", {
       reason: first.reason,
-      message: problems.map(({ message }) => message).join("; "),
+      message: joinMessages(problems.map(({ message }) => message)),
     });
 
   const internal = named(isOnlyProbedInCluster);
@@ -96,5 +99,5 @@ export function failingText({ check }: Pick<HostPlan, "check">): string | undefi
     ),
   ];
   if (check === undefined || failing.length === 0) return undefined;
-  return `the ${checkText(check.settings)} fails at ${failing.join(", ")}`;
+  return `the ${checkText(check.settings)} fails at ${truncatedList(failing)}`;
 }

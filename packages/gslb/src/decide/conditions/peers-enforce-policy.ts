@@ -5,6 +5,7 @@ import { internalAnswersAnnotation } from "../../policy/internal-answers.ts";
 import { isEligible, onlyClustersAnnotation } from "../../policy/only-clusters.ts";
 import type { PublishedPolicy } from "../../policy/published-policy.ts";
 import { listed } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
 import type { PeerView } from "../peer-view.ts";
@@ -34,7 +35,7 @@ export function peersEnforcePolicy(
     return geoTags.length === 0 ? [] : { reason, message: message(listed([...new Set(geoTags)].sort())) };
   });
   if (broken.length > 0) {
-    const message = broken.map((each) => each.message).join("; ");
+    const message = joinMessages(broken.map((each) => each.message));
     return outcome("PeersEnforcePolicy", "False", { reason: broken[0]!.reason, message });
   }
   if (findCondition(gslb.status?.conditions, "PeersEnforcePolicy") === undefined) return undefined;

@@ -76,7 +76,8 @@ export function withHealthLabels(
   if (check?.hadCertificate === true) current.push([prefixes.certificate, "true"]);
   // A load balancer that is being replaced has no address for a while, and the next one must still pass first.
   if (check?.addresses.length === 0)
-    current.push(...healthLabels(stored.answers).filter(([name]) => !name.startsWith(prefixes.baseline)));
+    for (const label of healthLabels(stored.answers))
+      if (!label[0].startsWith(prefixes.baseline)) current.push(label);
   if (current.length === 0 && healthLabels(records).length === 0) return records;
   return records.map((record) => {
     if (canonicalName(record.dnsName ?? "") !== canonicalName(host)) return record;

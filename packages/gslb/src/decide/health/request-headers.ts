@@ -1,7 +1,7 @@
 const headersMax = 16;
 const lengthMax = 4096;
 /** A token and a value of visible ASCII characters (RFC 9110 §5), so that neither can end the line. */
-const headerLine = /^([\w!#$%&'*+.^`|~-]+):[ \t]*([\t\x20-\x7e]*)$/;
+const headerLine = /^([\w!#$%&'*+.^`|~-]+):([\t\x20-\x7e]*)$/;
 /** These would change where the request goes, where it ends, or how the response is read. */
 const reserved =
   /^(host|connection|keep-alive|upgrade|expect|te|trailer|transfer-encoding|content-length|accept-encoding|http2-settings|proxy-.*)$/i;
@@ -18,7 +18,7 @@ export function parseHeaders(text: string): readonly (readonly [name: string, va
     .filter(Boolean)) {
     const [, name, value = ""] = headerLine.exec(line) ?? [];
     if (name === undefined || reserved.test(name) || headers.has(name.toLowerCase())) return undefined;
-    headers.set(name.toLowerCase(), [name, value]);
+    headers.set(name.toLowerCase(), [name, value.trim()]);
   }
   return headers.size > headersMax ? undefined : [...headers.values()];
 }

@@ -3,6 +3,7 @@ import type { Clock } from "@meridian/runtime";
 import type { ExposedOutcome, KeptAddresses } from "../../decide/gslb-snapshot.ts";
 import { hasTargets, splitFamilies } from "../../names/address-family.ts";
 import type { GslbStatus } from "../../resources/gslb.ts";
+import { lastAddresses } from "../../resources/status-limits.ts";
 import { objectSource } from "./exposed-addresses.ts";
 
 export interface AddressGrace {
@@ -23,7 +24,6 @@ export interface AddressGrace {
  */
 export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): ExposedOutcome {
   const { before, status } = grace;
-  const last = splitFamilies(grace.last ?? status?.loadBalancer?.exposedIps ?? []).targets;
   const isMissing =
     (exposed.source === objectSource || exposed.lacking !== undefined) &&
     exposed.problem === undefined &&
@@ -34,7 +34,9 @@ export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): Exp
     before === undefined ||
     (before.source === exposed.source &&
       (before.gateways === undefined || deepEqual(before.gateways, exposed.gateways)));
-  if (!isMissing || !isSameSource || !hasTargets(last)) return withoutGrace(exposed);
+  if (!isMissing || !isSameSource) return withoutGrace(exposed);
+  const last = splitFamilies(grace.last ?? lastAddresses(status)).targets;
+  if (!hasTargets(last)) return withoutGrace(exposed);
   const kept = keptAddresses(grace);
   if (kept.forMs <= 0) return withoutGrace(exposed);
   const why = exposed.lacking ?? `${exposed.source} no longer has an address`;

@@ -3,6 +3,7 @@ import type { ExposedOutcome, ReferenceOutcome, Server } from "../../decide/gslb
 import { familyOf } from "../../names/address-family.ts";
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
 import { truncatedList } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import { servicesAt } from "../exposed-services.ts";
 import { isTracked, oncePerServices, proxiesAmong, proxyOutage } from "../proxies.ts";
 import type { RecordedReads } from "../reference-source.ts";
@@ -104,7 +105,7 @@ function judge(
   const ipv4 = addresses.filter((each) => familyOf(each) === "A");
   const isOutage = (ipv4.length > 0 ? ipv4 : addresses).every((each) => down.has(each));
   return isOutage
-    ? { outage: [...new Set(down.values())].join("; "), unchecked: [] }
+    ? { outage: joinMessages(new Set(down.values())), unchecked: [] }
     : { downAddresses: Object.fromEntries(down), unchecked };
 }
 

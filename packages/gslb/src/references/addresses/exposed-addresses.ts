@@ -12,12 +12,14 @@ import {
   type AddressFamily,
   type FamilyTargets,
 } from "../../names/address-family.ts";
-import { hostNameProblem } from "../../names/dns-name.ts";
+import { hostNameProblem, nameLengthMax } from "../../names/dns-name.ts";
 import { addressLimitRemedy } from "../../resources/address-limit.ts";
 import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
+import { addressesMax } from "../../resources/status-limits.ts";
 import { truncatedList } from "../../text/phrases.ts";
+import { joinMessages, shortText } from "../../text/short-text.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 export type AddressLookupState =
@@ -64,7 +66,7 @@ export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOu
   const all = [...(given.targets?.A ?? []), ...(given.targets?.AAAA ?? [])];
   const refused = all.filter(isUnconnectable);
   if (refused.length === 0) return given;
-  const problem = `${given.source} contains ${refused.join(", ")}, which clients cannot connect to (unspecified, multicast or broadcast); use this cluster's external addresses`;
+  const problem = `${given.source} contains ${truncatedList(refused)}, which clients cannot connect to (unspecified, multicast or broadcast); use this cluster's external addresses`;
   return {
     ...given,
     targets: splitFamilies(all.filter((address) => !isUnconnectable(address))).targets,
@@ -83,9 +85,6 @@ export function hasConfiguredAddresses(
     override.length > 0
   );
 }
-
-/** More than fit in a record set. Each reconcile handles all of them in one step. */
-const addressesMax = 5_000;
 
 function excessProblems(source: string, { length }: readonly unknown[]): readonly string[] {
   return length > addressesMax
@@ -116,10 +115,10 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
     );
     const [problem] = excessProblems(source, items);
     if (refused.length === 0) return { targets, source, ...omitUndefined({ problem }) };
-    const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
+    const wrong = truncatedList(refused.map((each) => JSON.stringify(each)));
     return {
       source,
-      problem: `${source} is ${JSON.stringify(addresses)}, and ${wrong} ${refused.length === 1 ? "is not an IP address" : "are not IP addresses"}; use a comma-separated list, for example 192.0.2.1,192.0.2.2`,
+      problem: `${source} is ${JSON.stringify(shortText(addresses, 200))}, and ${wrong} ${refused.length === 1 ? "is not an IP address" : "are not IP addresses"}; use a comma-separated list, for example 192.0.2.1,192.0.2.2`,
     };
   }
 
@@ -136,7 +135,7 @@ function fromObject(sources: ExposedSources): ExposedOutcome {
   const entries = given.entries.slice(0, addressesMax);
   const problems = [...given.problems, ...excessProblems(source, given.entries)];
   const reported = {
-    ...(problems.length === 0 ? {} : { problem: problems.join("; ") }),
+    ...(problems.length === 0 ? {} : { problem: joinMessages(problems) }),
     ...(lacking === undefined || entries.length > 0 ? {} : { lacking }),
   };
   if (isUnknown) return { source, ...reported };
@@ -187,7 +186,7 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
     );
   for (const name of distinct.slice(0, namesMax).map(unsliced)) {
     const found = lookUpName(name, from);
-    if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
+    if (typeof found === "string") problems.push(`${shortText(name, nameLengthMax)} (${source}) ${found}`);
     else if (found.state === "pending") isPending = true;
     else {
       for (const family of addressFamilies)
@@ -206,12 +205,12 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
       `${source} resolves to over ${addressesMax} addresses of one family, and only the first are used; remove some names`,
     );
   const addresses = [...plain.A, ...plain.AAAA, ...hostnames.keys()];
-  const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
+  const reported = problems.length === 0 ? { source } : { source, problem: joinMessages(problems) };
   if (!isPending && addresses.length + problems.length === 0 && names.length > 0)
     return {
       source,
       targets: noTargets,
-      lacking: `${names.join(", ")} (${source}) has no A or AAAA records according to EDGE_DNS_SERVERS`,
+      lacking: `${truncatedList(names)} (${source}) has no A or AAAA records according to EDGE_DNS_SERVERS`,
     };
   if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
   return {

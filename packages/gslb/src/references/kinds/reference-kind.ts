@@ -12,8 +12,9 @@ import type { Gslb } from "../../resources/gslb.ts";
 import type { ObjectKind } from "../../resources/object-kind.ts";
 import type { Steps } from "../../tasks/steps.ts";
 import { truncatedList } from "../../text/phrases.ts";
+import { joinMessages } from "../../text/short-text.ts";
 import type { Backend } from "../backend.ts";
-import { externalAddresses } from "../exposed-services.ts";
+import { externalAddresses, hasExternalAddresses } from "../exposed-services.ts";
 import type { Found, NotFound } from "../find-object.ts";
 import type { RecordedReads } from "../reference-source.ts";
 
@@ -134,7 +135,7 @@ export function addressesOfOnly(
   services: readonly Service[],
   { rule, remedy }: { readonly rule: string; readonly remedy: string },
 ): ObjectAddresses {
-  const withAddresses = services.filter((service) => externalAddresses(service).length > 0);
+  const withAddresses = services.filter(hasExternalAddresses);
   if (withAddresses.length === 1) return addressesFrom(externalAddresses(withAddresses[0]!));
   if (withAddresses.length === 0 && services.some(({ spec }) => spec?.type === "LoadBalancer"))
     return addressesFrom([]);
@@ -154,7 +155,7 @@ export function addressesOfMissing(found: NotFound): ObjectAddresses {
 export function mergeAddresses(parts: readonly ObjectAddresses[]): ObjectAddresses {
   const lacking = parts.flatMap((part) => part.lacking ?? []);
   return {
-    lacking: lacking.length === 0 ? undefined : lacking.join("; "),
+    lacking: lacking.length === 0 ? undefined : joinMessages(lacking),
     entries: parts.flatMap(({ entries }) => entries),
     isUnknown: parts.some(({ isUnknown }) => isUnknown),
     problems: parts.flatMap(({ problems }) => problems),

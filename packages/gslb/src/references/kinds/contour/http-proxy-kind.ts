@@ -9,6 +9,7 @@ import {
 } from "../../../resources/contour.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import type { Steps } from "../../../tasks/steps.ts";
+import { joinMessages } from "../../../text/short-text.ts";
 import { failure, fixedResponse, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
 import { webFrontends } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
@@ -108,7 +109,7 @@ function faultOf(proxy: HttpProxy): { readonly message: string; readonly isFatal
   const errors = conditions.find((each) => each === valid)?.errors ?? [];
   if (errors.length === 0) return { message: valid.message, isFatal: true };
   return {
-    message: errors.map(({ message }) => message).join("; "),
+    message: joinMessages(errors.map(({ message }) => message)),
     isFatal: !errors.every(affectsOneRoute),
   };
 }

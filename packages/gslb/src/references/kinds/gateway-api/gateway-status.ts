@@ -1,5 +1,6 @@
 import { findCondition, type Condition, type KubeObject } from "@meridian/kube";
 import type { ListenerOwner } from "../../../resources/gateway-api.ts";
+import { shortText } from "../../../text/short-text.ts";
 
 /** A condition of an object, unless it is about another generation of the spec. */
 export function currentCondition(
@@ -43,5 +44,5 @@ export function listenerFailure(owner: ListenerOwner, name: string): Condition |
 
 /** `Reason, message`, without the parts that are empty. */
 export function conditionText({ reason, message }: Condition): string {
-  return [reason, message].filter(Boolean).join(", ");
+  return shortText([reason, message].filter(Boolean).join(", "));
 }

@@ -7,6 +7,7 @@ import type {
   RouteRule,
 } from "../../../resources/gateway-api.ts";
 import { serviceObjects } from "../../../resources/object-kind.ts";
+import { joinMessages } from "../../../text/short-text.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { conditionText } from "./gateway-status.ts";
 import { applicationRules, grantChecker, type IsGranted } from "./route-backends.ts";
@@ -28,7 +29,7 @@ export function routeFault(
   if (conditions.length === 0) return undefined;
   const isFatal = conditions.some(({ type }) => type === "ResolvedRefs") && breaksMainRule(route, reads);
   const subject = `${isFatal ? "" : "a part of "}${route.kind} ${objectKey(route.metadata)}`;
-  const message = `${parentName(parent, route)} cannot serve ${subject}: ${conditions.map(conditionText).join("; ")}`;
+  const message = `${parentName(parent, route)} cannot serve ${subject}: ${joinMessages(conditions.map(conditionText))}`;
   return { message, isFatal };
 }
 

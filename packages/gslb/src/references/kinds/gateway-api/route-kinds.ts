@@ -10,6 +10,8 @@ import {
 } from "../../../resources/gateway-api.ts";
 import type { ObjectKind } from "../../../resources/object-kind.ts";
 import type { Steps } from "../../../tasks/steps.ts";
+import { truncatedList } from "../../../text/phrases.ts";
+import { joinMessages } from "../../../text/short-text.ts";
 import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.ts";
 import { gatewayAddresses } from "./gateways.ts";
 import { commonHost } from "../listener-hosts.ts";
@@ -128,11 +130,11 @@ function attachmentProblems(
   const key = objectKey(route.metadata);
   const accepting = attachments.filter(({ refusal }) => refusal === undefined);
   if (attachments.length > 0 && accepting.length === 0) {
-    const message = `${route.kind} ${key} is not accepted by any parent: ${attachments.map(({ refusal }) => refusal).join("; ")}`;
+    const message = `${route.kind} ${key} is not accepted by any parent: ${joinMessages(attachments.map(({ refusal }) => refusal ?? ""))}`;
     return [{ reason: "RouteNotAccepted", message }];
   }
   if (unserved.length === 0 || !accepting.some(isServing)) return [];
   const names = accepting.map(({ name }) => name).join(", ");
-  const message = `${route.kind} ${key} has no listener on ${names} that matches ${unserved.join(", ")}; correct the route's hostnames, sectionName or port, or the listeners`;
+  const message = `${route.kind} ${key} has no listener on ${names} that matches ${truncatedList(unserved)}; correct the route's hostnames, sectionName or port, or the listeners`;
   return [{ reason: "NoMatchingListenerHostname", message }];
 }

@@ -1,6 +1,7 @@
 import { objectKey, type Ingress } from "@meridian/kube";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { failure, fixedResponse, redirect, type Backend } from "../../backend.ts";
+import { textCost, type ResolutionCost } from "../../resolution-cost.ts";
 
 // Annotations by which ingress-nginx and the AWS Load Balancer Controller change where an Ingress sends requests.
 
@@ -51,7 +52,11 @@ interface AlbAction {
 }
 
 /** The backends of an ALB action, or why it cannot be read. */
-export function albActionBackends(ingress: Ingress, name: string): readonly Backend[] | ReferenceProblem {
+export function albActionBackends(
+  ingress: Ingress,
+  name: string,
+  cost: ResolutionCost,
+): readonly Backend[] | ReferenceProblem {
   const { namespace = "", annotations = {} } = ingress.metadata;
   const annotation = albActions + name;
   const problem = (cause: string): ReferenceProblem => ({
@@ -60,6 +65,8 @@ export function albActionBackends(ingress: Ingress, name: string): readonly Back
   });
   const text = annotations[annotation];
   if (text === undefined) return problem("is missing");
+  // The reviver takes time for each value.
+  cost.spend(textCost(text) + 16 * text.split(/[,[{]/).length, "values in its ALB actions");
   try {
     const action = JSON.parse(text, withLowerCaseKeys) as AlbAction;
     if (action.type === "redirect") return redirect;

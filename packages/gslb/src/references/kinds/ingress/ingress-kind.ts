@@ -33,9 +33,9 @@ export function* ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRea
   const resolve = (backend: IngressBackend): readonly Backend[] => {
     const { name = "", port } = backend.service ?? {};
     if (name === "" || port?.name !== albActionPort) return backendsOf(backend, ingress);
-    const found = getOrInsert(actions, name, () => albActionBackends(ingress, name));
+    const found = getOrInsert(actions, name, () => albActionBackends(ingress, name, reads.cost));
     if (!("reason" in found)) {
-      reads.cost.spend(found.length, hostsAndBackends);
+      reads.cost.spend(8 * found.length, hostsAndBackends);
       return found;
     }
     problems.set(found.message, found);
@@ -55,12 +55,18 @@ export function* ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRea
     rules.push({ host, backends });
   }
   const { defaultBackend } = ingress.spec ?? {};
-  const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
+  const forAnyHost = (): readonly Backend[] =>
+    rules
+      .filter(({ host }) => host === "")
+      .flatMap(({ backends }) => {
+        reads.cost.spend(backends.length, hostsAndBackends);
+        return backends;
+      });
   let defaults: readonly Backend[] | undefined;
   const fallback = (): readonly Backend[] =>
-    (defaults ??= defaultBackend === undefined ? forAnyHost : resolve(defaultBackend));
+    (defaults ??= defaultBackend === undefined ? forAnyHost() : resolve(defaultBackend));
   const frontendOf = webFrontends(ingress, ingress.status?.loadBalancer?.ingress ?? [], { gslb, reads });
-  const hasTls = tlsHosts(ingress);
+  const hasTls = yield* tlsHosts(ingress, reads);
   const forAllHosts = isIdleCanary(ingress) ? [] : redirectsEverything(ingress) ? redirect : undefined;
   const hosts: HostRouting[] = [];
   for (const { host, backends } of rules) {
@@ -85,9 +91,15 @@ function backendsOf({ service, resource }: IngressBackend, ingress: Ingress): re
 }
 
 /** An entry of `spec.tls` without hosts covers all of them. */
-function tlsHosts({ spec }: Ingress): (host: string) => boolean {
+function* tlsHosts({ spec }: Ingress, { cost }: RecordedReads): Steps<(host: string) => boolean> {
   const entries = spec?.tls ?? [];
-  const names = new Set(entries.flatMap(({ hosts = [] }) => hosts.map(canonicalName)));
+  const names = new Set<string>();
+  for (const { hosts = [] } of entries)
+    for (const host of hosts) {
+      cost.spend(4, "hosts in spec.tls");
+      names.add(canonicalName(host));
+      yield;
+    }
   const coversAll = entries.some(({ hosts = [] }) => hosts.length === 0);
   if (coversAll || names.size === 0) return () => coversAll;
   return (host) => [host, host.replace(/^[^.]*/, "*")].some((name) => names.has(canonicalName(name)));

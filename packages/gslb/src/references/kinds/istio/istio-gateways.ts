@@ -6,7 +6,7 @@ import {
   type IstioServer,
   type VirtualService,
 } from "../../../resources/istio.ts";
-import { externalAddresses, loadBalancerServices, servicesWithAnyLabel } from "../../exposed-services.ts";
+import { hasExternalAddresses, loadBalancerServices, servicesWithAnyLabel } from "../../exposed-services.ts";
 import { findObject, type Found } from "../../find-object.ts";
 import { keysOf, proxiesAmong, proxyOutage, servicesNamedMax, webPort } from "../../proxies.ts";
 import { addressesOfOnly, teardownOf, type Frontend, type ObjectAddresses } from "../reference-kind.ts";
@@ -32,7 +32,11 @@ export function gatewayKeys(references: readonly string[], namespace: string): r
   return [...new Set(keys)];
 }
 
-export function boundGateways({ metadata, spec }: VirtualService): readonly string[] {
+export function boundGateways(
+  { metadata, spec }: VirtualService,
+  { cost }: RecordedReads,
+): readonly string[] {
+  cost.spend(16 * (spec?.gateways?.length ?? 0), "entries in spec.gateways");
   return gatewayKeys(spec?.gateways ?? [], metadata.namespace ?? "").filter((key) => key !== meshGateway);
 }
 
@@ -57,12 +61,11 @@ export function gatewayServices({ spec }: IstioGateway, reads: RecordedReads): r
   const selecting = exposed.filter(({ spec: { selector: pods = {} } = {} }) =>
     Object.keys(pods).length > 0 ? containsLabels(pods, selector) || containsLabels(selector, pods) : false,
   );
-  const hasAddresses = (service: Service): boolean => externalAddresses(service).length > 0;
   const preferences = [
     labelled.filter(isLoadBalancer),
-    labelled.filter(hasAddresses),
+    labelled.filter(hasExternalAddresses),
     selecting.filter(isLoadBalancer),
-    selecting.filter(hasAddresses),
+    selecting.filter(hasExternalAddresses),
     labelled,
     selecting,
   ];
@@ -92,9 +95,8 @@ export function serverState(
     const key = objectKey(service.metadata);
     const proxies = proxiesAmong([service], port, { reads, known: [key] });
     const lacksPort = number !== undefined && proxies.length === 0 && (service.spec?.ports ?? []).length > 0;
-    const outage = lacksPort
-      ? `the proxy's Service ${key} has no port ${number}`
-      : teardownOf(service, externalAddresses(service));
+    const teardown = hasExternalAddresses(service) ? undefined : teardownOf(service, []);
+    const outage = lacksPort ? `the proxy's Service ${key} has no port ${number}` : teardown;
     return { outage, proxies: outage === undefined ? proxies : [] };
   });
   const outages = states.map(({ outage }) => outage);

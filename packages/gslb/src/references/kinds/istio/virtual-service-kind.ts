@@ -33,7 +33,7 @@ import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.t
 export const virtualServiceKind: ReferenceKind = {
   objects: virtualServiceObjects,
   routing: (object, _gslb, reads) => virtualServiceRouting(object, reads),
-  objectAddresses(object, { reads, gateways = boundGateways(object) }) {
+  objectAddresses(object, { reads, gateways = boundGateways(object, reads) }) {
     if (gateways.length === 0)
       return addressProblem(
         `VirtualService ${objectKey(object.metadata)} has no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
@@ -72,7 +72,7 @@ function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedR
   cost.setHostCount(virtualService.spec?.hosts?.length ?? 0);
   yield;
   const key = objectKey(virtualService.metadata);
-  const gateways = boundGateways(virtualService);
+  const gateways = boundGateways(virtualService, reads);
   const bindings = gateways.length === 0 ? [meshBinding] : [];
   for (const gateway of gateways) {
     const binding = bindingOf(gateway, virtualService, reads);

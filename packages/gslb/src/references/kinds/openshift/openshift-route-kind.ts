@@ -6,6 +6,7 @@ import {
   type OpenShiftRoute,
   type RouterStatus,
 } from "../../../resources/openshift.ts";
+import { joinMessages } from "../../../text/short-text.ts";
 import { failure, isAcmeChallenge, type Backend } from "../../backend.ts";
 import { externalAddresses } from "../../exposed-services.ts";
 import { proxyState, webPort } from "../../proxies.ts";
@@ -49,7 +50,7 @@ function routeRouting(route: OpenShiftRoute, gslb: Gslb, reads: RecordedReads): 
 
   const admitting = routers.filter((router) => refusalOf(router) === undefined);
   if (admitting.length === 0) {
-    const message = `Route ${objectKey(route.metadata)} is not admitted by any router: ${routers.map(refusalOf).join("; ")}`;
+    const message = `Route ${objectKey(route.metadata)} is not admitted by any router: ${joinMessages(routers.map(refusalOf).filter((each) => each !== undefined))}`;
     const hosts = routers.map((router) => ({ host: hostAt(router), backends: [] }));
     return routed(hosts, [{ reason: "RouteNotAccepted", message }]);
   }

@@ -1,5 +1,6 @@
 import type { Service } from "@meridian/kube";
 import type { ProxyPort } from "../../../decide/gslb-snapshot.ts";
+import { labelLengthMax } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import { ingressRouteObjects, type IngressRoute } from "../../../resources/traefik.ts";
 import type { Steps } from "../../../tasks/steps.ts";
@@ -65,9 +66,15 @@ function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRe
   );
 }
 
+/** Each is compared with the ports at every address. */
+const entryPointsMax = 100;
+
 /** The chart names the Service's ports after the entry points. */
 function portOf({ spec }: IngressRoute): ProxyPort {
-  return { ...webPort({ hasTls: spec?.tls !== undefined }), names: spec?.entryPoints ?? [] };
+  const names = (spec?.entryPoints ?? [])
+    .slice(0, entryPointsMax)
+    .filter(({ length }) => length <= labelLengthMax);
+  return { ...webPort({ hasTls: spec?.tls !== undefined }), names };
 }
 
 /** Anyone can set the label, so ports choose only among the Services of one namespace. */

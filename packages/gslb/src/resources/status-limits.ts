@@ -1,0 +1,13 @@
+import type { GslbStatus } from "./gslb.ts";
+
+// Tenants may be able to write a Gslb's status, so the limits of a reference also apply to what is read from it.
+
+/** A host is planned in one step, which reads all its Services. */
+export const hostServicesMax = 1_000;
+/** More than fit in a record set. Each reconcile handles all of them in one step. */
+export const addressesMax = 5_000;
+
+/** The addresses of both families in a status. */
+export function lastAddresses(status: GslbStatus | undefined): readonly string[] {
+  return status?.loadBalancer?.exposedIps?.slice(0, 2 * addressesMax) ?? [];
+}

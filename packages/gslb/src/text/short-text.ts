@@ -1,0 +1,24 @@
+import { unsliced } from "@meridian/runtime/internal";
+
+// Messages quote tenants' text, and are repeated for each host. They are truncated as they are built, to limit their memory.
+
+/** A list of thousands of hosts is unreadable, and Events have a size limit. */
+const messageLengthMax = 900;
+
+/** Truncates text, and does not keep the rest in memory. */
+export function shortText(text: string, lengthMax: number = messageLengthMax): string {
+  if (text.length <= lengthMax) return text;
+  // Half of a surrogate pair cannot be encoded.
+  return unsliced(`${text.slice(0, lengthMax).replace(/\p{Surrogate}$/u, "")}...`);
+}
+
+/** Like `shortText` of the messages joined with semicolons, but reads only those that fit. */
+export function joinMessages(messages: Iterable<string>): string {
+  const parts: string[] = [];
+  let length = 0;
+  for (const message of messages) {
+    parts.push(message);
+    if ((length += message.length) > messageLengthMax) break;
+  }
+  return shortText(parts.join("; "));
+}
