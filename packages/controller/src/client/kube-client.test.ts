@@ -224,6 +224,12 @@ test("a non-Status error response is converted to a Status", async () => {
   });
 });
 
+test("a huge error response is not read to its end, and keeps its reason", async () => {
+  const steps = [{ send: `{"kind":"Status","message":"${"x".repeat(5 * 2 ** 20)}` }, { send: '"}' }];
+  const { client: kube } = client(() => ({ status: 422, steps }));
+  await assert.rejects(kube.get(gslbs, web), { code: 422, reason: "Invalid", message: /returned HTTP 422/ });
+});
+
 test("a response that is not a Kubernetes object is rejected", async () => {
   for (const body of ["pong", "[]", "null", "{}"]) {
     const { client: kube } = client(() => ({ steps: [{ send: body }] }));

@@ -14,6 +14,8 @@ import { acceptOf, responseFormat, type WireFormatOfKind } from "./wire-format.t
 
 /** Size limit for a buffered response, which must fit in one V8 string. */
 const bodyBytesMax = 256 * 1024 * 1024;
+/** The rest of an error is not read. kube-apiserver describes every invalid field, which can take 100 times the size of the request. */
+const errorBytesMax = 4 * 1024 * 1024;
 
 export interface Exchange {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -261,6 +263,7 @@ async function readWholeBody(
         throw new ApiError({ subject, reason: "ResponseTooLarge", message });
       }
       parts.push(chunk);
+      if (response.status >= 400 && bytes > errorBytesMax) break;
     }
   } catch (error) {
     throw unreachable(error, subject, signal);

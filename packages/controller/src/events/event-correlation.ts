@@ -102,10 +102,14 @@ export class EventCorrelator {
       present.lastAtMs = atMs;
       present.lastSeenMs = nowMs;
       remember(this.#series, key, present);
-      this.#dirty.add(present);
+      if (this.#dirty.size < dirtyMax + cacheSizeMax) this.#dirty.add(present);
       return true;
     }
-    if (!this.#makeRoom() || !this.#takeToken(object, nowMs)) return false;
+    // A new Event displaces a count update, which is then written after its next repeat.
+    const isFull = this.#dirty.size >= dirtyMax;
+    const displaced = isFull ? this.#oldestUpdate() : undefined;
+    if ((isFull && displaced === undefined) || !this.#takeToken(object, nowMs)) return false;
+    if (displaced !== undefined) this.#dirty.delete(displaced);
     const text = isMany ? `(combined from similar events): ${note.message}` : note.message;
     const series: Series = {
       event: this.#newEvent(note, text),
@@ -163,13 +167,10 @@ export class EventCorrelator {
     };
   }
 
-  /** A new Event displaces pending count updates. Those are written after their next repeat. */
-  #makeRoom(): boolean {
-    for (const series of this.#dirty) {
-      if (this.#dirty.size < dirtyMax) break;
-      if (series.written > 0) this.#dirty.delete(series);
-    }
-    return this.#dirty.size < dirtyMax;
+  /** The oldest series that only waits to update its count. */
+  #oldestUpdate(): Series | undefined {
+    for (const series of this.#dirty) if (series.written > 0) return series;
+    return undefined;
   }
 
   #takeToken(object: string, atMs: number): boolean {
