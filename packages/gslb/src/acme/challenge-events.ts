@@ -1,7 +1,7 @@
 import type { EventRecorder } from "@meridian/controller";
 import type { Logger } from "@meridian/runtime";
-import { shortMessage } from "../publish/record-problems.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { shortenMiddle } from "../text/short-text.ts";
 import type { RefusedRecord } from "./challenge-records.ts";
 
 /** Records an event on a DNSEndpoint, and logs it, whenever its refused challenges change. */
@@ -20,7 +20,7 @@ export class ChallengeEvents {
     const [first] = refused;
     if (first === undefined) return this.forget(key);
     const more = refused.length > 1 ? ` (and ${refused.length - 1} more)` : "";
-    const message = shortMessage(`${first.name} ${first.type}${more} is not served: ${first.reason}`);
+    const message = shortenMiddle(`${first.name} ${first.type}${more} is not served: ${first.reason}`);
     const id = `${object.metadata.uid} ${message}`;
     if (this.#recorded.get(key) === id) return;
     this.#recorded.set(key, id);

@@ -12,7 +12,7 @@ type Index = Pick<RecordIndex, "names" | "resolve" | "claimsAt">;
 
 /** Lookups that find nothing are remembered down to this many labels below the zone. A name can have over 100 ancestors. */
 const trackedDepth = 8;
-/** Every plan looks up the records around all challenges, so a larger claim is built only to be copied. */
+/** Every plan repeats its lookups. Larger claims are replaced by placeholders, and built only when a wildcard is copied. */
 const builtBytesMax = 8_000;
 
 /** How a zone's other records and its challenges affect each other. */

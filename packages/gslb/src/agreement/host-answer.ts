@@ -2,9 +2,9 @@ import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { Difference } from "../decide/difference.ts";
 import type { Decision } from "../decide/decision.ts";
 import { answeredClusters } from "../decide/strategy.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
+import { textHash } from "../text/text-hash.ts";
 
 /** What a cluster answers for a host, with the inputs that can explain a difference. Geo tags are lowercase and sorted. */
 export interface HostAnswer {

@@ -6,6 +6,7 @@ import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import { canonicalType } from "../publish/canonical-text.ts";
 import { demandOf } from "./endpoint-admission.ts";
 import { recordBytes } from "./endpoint-cost.ts";
+import { keptRecordBytes } from "./settings-cost.ts";
 
 const name = "app.cloud.example.com";
 const times = (length: number, item: (index: number) => string) =>
@@ -67,4 +68,14 @@ test("a deep name costs more in a DNSEndpoint that a Gslb controls", () => {
 test("the bitmap of a WKS or NXT record is counted, however its type is spelled", () => {
   for (const recordType of ["wks", "TYPE11", "nxt", "TYPE30"])
     assert.ok(recordBytes({ recordType, targets: ["x"] }) > 8_192, recordType);
+});
+
+test("stored records count for a Gslb only while its spec is invalid", () => {
+  const stored = { dnsName: "a.x", targets: ["192.0.2.1"] };
+  const bytesOf = (type: string) =>
+    keptRecordBytes(
+      { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: {}, spec: { strategy: { type } } },
+      () => [stored],
+    );
+  assert.deepEqual(["roundRobin", "invalid"].map(bytesOf), [0, recordBytes(stored)]);
 });

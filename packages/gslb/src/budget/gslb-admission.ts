@@ -10,7 +10,7 @@ import { gslbBytes, includedAddresses, serviceBytes } from "../resources/record-
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
-import { checkBytes, policyBytes } from "./settings-cost.ts";
+import { checkBytes, keptRecordBytes, policyBytes } from "./settings-cost.ts";
 
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {
@@ -141,11 +141,12 @@ export class GslbAdmission {
     stored?: GslbRequest["stored"],
   ): (servers: readonly GslbServer[], addressCount: number) => Pick<Demand, "bytes" | "deflatedBytes"> {
     const perHost = policyBytes(gslb, stored);
+    const keptBytes = keptRecordBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
     return (servers, addressCount) => {
       const ofHosts = gslbBytes(servers, addressCount, this.#peerCount());
       const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * serviceCountOf(servers));
-      const uncheckedBytes = ofHosts + servers.length * perHost;
+      const uncheckedBytes = Math.max(ofHosts, servers.length > 0 ? keptBytes : 0) + servers.length * perHost;
       const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addressCount - 1);
       if (bytes <= ceilingBytes) return { bytes };
       return { bytes, deflatedBytes: uncheckedBytes <= ceilingBytes ? uncheckedBytes : 0 };

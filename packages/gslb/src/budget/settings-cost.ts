@@ -6,6 +6,7 @@ import { settingsOf } from "../policy/published-policy.ts";
 import { publishedPolicyText } from "../protocol/policy-text.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { recordBytes } from "./endpoint-cost.ts";
 
 /** The cost of a host includes this many characters of policy. */
 const includedLength = 512;
@@ -24,6 +25,12 @@ export function policyBytes(gslb: Gslb, stored?: () => readonly DnsEndpointRecor
   return (
     3 * Math.max(0, publishedPolicyText(parsed.policy, settings).length + labels.length - includedLength)
   );
+}
+
+/** While its spec is invalid, a Gslb keeps its stored records, which a tenant can make much larger than planned ones. */
+export function keptRecordBytes(gslb: Gslb, stored?: () => readonly DnsEndpointRecord[] | undefined): number {
+  if (stored === undefined || parseGslbPolicy(gslb).policy !== undefined) return 0;
+  return (stored() ?? []).reduce((sum, record) => sum + recordBytes(record), 0);
 }
 
 /** The active check of one address of one host. Hosts share a probe unless each sends its own name. */

@@ -1,6 +1,6 @@
 import type { Informer } from "@meridian/controller";
 import { matchesLabels, type KubeObject, type LabelSelector } from "@meridian/kube";
-import { textHash } from "../decide/text-hash.ts";
+import { textHash } from "../text/text-hash.ts";
 
 const indexName = "labels";
 /** Labels are hashed into a fixed number of buckets, so that unique labels cost no more memory than shared ones. */

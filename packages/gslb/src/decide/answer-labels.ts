@@ -1,4 +1,5 @@
 import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
+import { isGeoTag } from "../names/geo-tag.ts";
 import type { InheritedSettings } from "../policy/policy-setting.ts";
 import { listItemsMax, shortTag } from "../policy/setting-values.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -93,5 +94,8 @@ export function storedSettings(records: readonly DnsEndpointRecord[] = []): Inhe
       .find(({ labels }) => labels?.[name])
       ?.labels?.[name]?.split(",", listItemsMax)
       .map(shortTag);
-  return { lastOnlyClusters: listIn(onlyClustersLabel), lastAddressFilter: listIn(addressFilterLabel) };
+  return {
+    lastOnlyClusters: listIn(onlyClustersLabel)?.filter(isGeoTag),
+    lastAddressFilter: listIn(addressFilterLabel),
+  };
 }

@@ -44,3 +44,22 @@ test("a stored status has the limits of a reference", () => {
     [1_000, 10_000],
   );
 });
+
+test("a host without addresses inherits 64 failures, and remembers its certificate", () => {
+  const failures = times(5_000, (index) => [`failing-10.0.${index >> 8}.${index & 255}`, "no response"]);
+  const { records } = plan({
+    strategy: { type: "invalid" },
+    annotations: { "meridian/health-check": "http" },
+    exposed: { targets: { A: [], AAAA: [] }, source: "test" },
+    stored: [
+      record(host, ["198.51.100.1"], { ...Object.fromEntries(failures), "certificate-verified": "true" }),
+    ],
+  });
+  const { "certificate-verified": certificate, ...others } = records![0]!.labels!;
+  assert.deepEqual([certificate, Object.keys(others).length], ["true", 64]);
+});
+
+test("a stored label cannot add strings to the published policy", () => {
+  const stored = [record(host, [], { "meridian-only-clusters": 'eu,us" "namespace=other' })];
+  assert.deepEqual(storedSettings(stored).lastOnlyClusters, ["eu"]);
+});

@@ -11,10 +11,10 @@ import {
   type GraceRecord,
 } from "../cache/grace-record.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import { fitEntries } from "../resources/fit-entries.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
+import { textHash } from "../text/text-hash.ts";
 
 export interface GraceStoreOptions {
   readonly client: Pick<KubeClient, "create" | "update" | "delete">;

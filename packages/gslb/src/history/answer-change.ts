@@ -3,7 +3,6 @@ import type { HostPlan } from "../decide/host-plan.ts";
 import { peerHasGslb } from "../decide/peer-view.ts";
 import type { Decision, ReasonRule } from "../decide/decision.ts";
 import { answeredClusters, answeredTargets } from "../decide/strategy.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { FamilyTargets } from "../names/address-family.ts";
 import { isEligible } from "../policy/only-clusters.ts";
 import { changedSettings, ownSettings, settingChangeText } from "../policy/policy-table.ts";
@@ -11,6 +10,7 @@ import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts"
 import { publishedSafeguards } from "../protocol/policy-text.ts";
 import { isOfDeletedGslb } from "../protocol/published-host.ts";
 import type { HistoryCause } from "../state/stored-history.ts";
+import { textHash } from "../text/text-hash.ts";
 
 type Standing =
   | "healthy"

@@ -2,7 +2,6 @@ import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import type { Authority } from "@meridian/dns";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { textHash } from "../decide/text-hash.ts";
 import {
   parseTraffic,
   sampleMs,
@@ -11,6 +10,7 @@ import {
   type StoredSample,
 } from "../state/stored-traffic.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
+import { textHash } from "../text/text-hash.ts";
 
 export interface TrafficMeterOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;

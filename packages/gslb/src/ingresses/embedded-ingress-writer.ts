@@ -7,6 +7,7 @@ import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "../resources/em
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
+import { shortText } from "../text/short-text.ts";
 
 export interface IngressCache {
   readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };
@@ -50,7 +51,7 @@ export async function writeEmbeddedIngress(
   } catch (error) {
     if (!isWriteRejected(error)) throw error;
     const message = `the API server rejected the Ingress generated from spec.ingress: ${error.status.message ?? error.message}`;
-    return { kind: "failed", reason: "InvalidReference", message, gone: false };
+    return { kind: "failed", reason: "InvalidReference", message: shortText(message), gone: false };
   }
 }
 

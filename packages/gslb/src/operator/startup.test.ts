@@ -6,12 +6,12 @@ import { Authority, DnsClient } from "@meridian/dns";
 import { configMapType, type ConfigMap, type Ingress, type KubeObject } from "@meridian/kube";
 import type { HttpClientRequest } from "@meridian/runtime";
 import { parseOperatorConfig } from "../config/operator-config.ts";
-import { textHash } from "../decide/text-hash.ts";
 import { drainConfigMap, drainLabel } from "../reports/drain-object.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { desiredEndpoint } from "../status/desired-dns-endpoint.ts";
 import { operatorTypes } from "../testdata/operator-types.ts";
+import { textHash } from "../text/text-hash.ts";
 import { startOperator, type OperatorReplica } from "./operator.ts";
 
 const host = "app.cloud.example.com";

@@ -9,6 +9,8 @@ const intervalMs = 40;
 const durationMs = 2_000;
 /** Each of the peer's replicas has its own list, and any may answer. */
 const seenEntriesMax = 4 * changesMax;
+/** A lost host query does not delay the next changes, but the queries to a slow peer must not pile up. */
+const runningCallsMax = 4;
 /** The limit for all peers and zones together: 100 queries per second. */
 export const changeQueryLimit = { burst: 20, refillMs: 10 };
 
@@ -18,13 +20,14 @@ export const changeQueryLimit = { burst: 20, refillMs: 10 };
  */
 export class ChangePoller {
   readonly #context: SessionContext;
-  readonly #queryHosts: (hosts: readonly string[]) => Promise<unknown>;
+  readonly #queryHosts: (hosts: readonly string[]) => Promise<void>;
   /** Least recently seen first. */
   #seen: readonly string[] = [];
   #untilMs = -Infinity;
   #isRunning = false;
+  #runningCalls = 0;
 
-  constructor(context: SessionContext, queryHosts: (hosts: readonly string[]) => Promise<unknown>) {
+  constructor(context: SessionContext, queryHosts: (hosts: readonly string[]) => Promise<void>) {
     this.#context = context;
     this.#queryHosts = queryHosts;
   }
@@ -41,23 +44,33 @@ export class ChangePoller {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const {
-      runtime: { clock },
-      options,
-      recorder,
-      state,
-    } = this.#context;
+    const { runtime, options, state } = this.#context;
+    const { clock, random } = runtime;
     while (clock.monotonicMs() < this.#untilMs && state().fetch.mode === "polling") {
+      if (this.#runningCalls >= runningCallsMax || options.changeQueries?.take() === false) {
+        // With a fixed delay, the same sessions would always get the tokens.
+        await clock.sleep(intervalMs * (0.5 + random.float()), signal);
+        continue;
+      }
       const nextAtMs = clock.monotonicMs() + intervalMs;
-      const entries = options.changeQueries?.take() === false ? [] : await this.#queryEntries(signal);
+      const entries = await this.#queryEntries(signal);
       if (entries === undefined) return;
-      const unseen = entries.filter((entry) => !this.#seen.includes(entry));
-      this.#seen = [...this.#seen.filter((entry) => !entries.includes(entry)), ...entries].slice(
-        -seenEntriesMax,
-      );
-      if (unseen.length > 0) await this.#queryHosts(changedHosts(unseen, recorder.allHosts()));
-      await clock.sleep(nextAtMs - clock.monotonicMs(), signal);
+      this.#queryUnseen(entries);
+      await clock.sleep(Math.max(0, nextAtMs - clock.monotonicMs()), signal);
     }
+  }
+
+  #queryUnseen(entries: readonly string[]): void {
+    const { tasks, recorder } = this.#context;
+    const unseen = entries.filter((entry) => !this.#seen.includes(entry));
+    this.#seen = [...this.#seen.filter((entry) => !entries.includes(entry)), ...entries].slice(
+      -seenEntriesMax,
+    );
+    if (unseen.length === 0) return;
+    this.#runningCalls += 1;
+    tasks.start("peer queries", () =>
+      this.#queryHosts(changedHosts(unseen, recorder.allHosts())).finally(() => (this.#runningCalls -= 1)),
+    );
   }
 
   /** `undefined` if the query fails, or the peer's version has no list. */

@@ -3,13 +3,13 @@ import { configMapType, isForbidden, isNotFound, utf8Length, type ConfigMap } fr
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
 import type { PersistedPeerView } from "../decide/peer-view.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { zoneObjectName } from "../names/zone-names.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
 import { objectOf, parseJson, recordOf, unchecked } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
+import { textHash } from "../text/text-hash.ts";
 
 /** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {

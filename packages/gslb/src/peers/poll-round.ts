@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
-import { textHash } from "../decide/text-hash.ts";
+import { textHash } from "../text/text-hash.ts";
 
 export interface PollRoundOptions {
   readonly hosts: readonly string[];

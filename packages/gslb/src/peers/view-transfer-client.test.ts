@@ -168,10 +168,10 @@ test("a notified serial needs no SOA query within a second of the last, unless i
   const simulation = new Simulation({ seed: 1 });
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const requests: string[] = [];
-  let [serial, refusals] = [6, 0];
+  let [serial, isRefused] = [6, false];
   const transfer = new ViewTransfer({
     tasks: new TaskScope(log),
-    onFailureChange: () => assert.fail(),
+    onFailureChange() {},
     zone: zoneName,
     clock,
     deadlineMs: 2_000,
@@ -185,7 +185,7 @@ test("a notified serial needs no SOA query within a second of the last, unless i
     transfers: {
       async fetchZone() {
         requests.push("transfer");
-        if (refusals-- > 0) return { kind: "refused", rcode: "REFUSED", server: peerServer };
+        if (isRefused) return { kind: "refused", rcode: "REFUSED", server: peerServer };
         const soa = { mname: "ns", rname: "h", serial, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 };
         return { kind: "whole", soa, sets: [], server: peerServer };
       },
@@ -195,14 +195,15 @@ test("a notified serial needs no SOA query within a second of the last, unless i
   const change = async (server = peerServer) => {
     transfer.expectSerial(++serial);
     await simulation.complete(transfer.check({ servers: [server], signal: new AbortController().signal }));
-    assert.equal(transfer.view.serial, serial);
+    assert.equal(transfer.view.serial, isRefused ? serial - 1 : serial);
     return requests.splice(0).join();
   };
   assert.equal(await change(), "SOA,transfer");
   assert.equal(await change(), "transfer");
-  refusals = 1;
-  assert.equal(await change(), "transfer,SOA,transfer");
   await simulation.run({ untilMs: simulation.nowMs + 1_000 });
   assert.equal(await change(), "SOA,transfer");
   assert.equal(await change({ address: "10.0.0.3", port: 53 }), "SOA,transfer");
+  isRefused = true;
+  assert.equal(await change(), "transfer,SOA");
+  assert.match(transfer.failure!, /REFUSED/);
 });

@@ -156,29 +156,36 @@ export class ViewTransfer {
 
   /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
   async check(query: SerialQuery): Promise<ViewCheck> {
-    return (await this.#transferNotified(query)) ?? this.#queryAndTransfer(query);
-  }
-
-  /**
-   * Halves the round trips during a burst of changes, when a failover also waits for the check before its own.
-   *
-   * @returns `undefined` if an SOA query is needed. Only that can tell a failed transfer from an unreachable peer.
-   */
-  async #transferNotified({ servers, signal }: SerialQuery): Promise<ViewCheck | undefined> {
-    const [serial, fromSerial, soa] = [this.#notifiedSerial, this.view.serial, this.#lastSoa];
-    if (serial === undefined || fromSerial === undefined || !isNewerSerial(serial, fromSerial))
-      return undefined;
-    if (soa === undefined || this.#options.clock.monotonicMs() - soa.atMs >= soaReuseMs) return undefined;
-    if (!this.#isAuthenticated || this.#failure !== undefined || !isSameServer(soa.server, servers[0]))
-      return undefined;
+    const notified = this.#notifiedSource(query);
+    if (notified === undefined) return this.#queryAndTransfer(query);
+    const { serial, ...source } = notified;
     this.#notifiedSerial = undefined;
-    const result = await this.#transferTo(serial, { server: soa.server, fromSerial }, signal);
-    if (!("failure" in result)) return transferred(serial, soa.server, result);
+    const result = await this.#transferTo(serial, source, query.signal);
+    if (!("failure" in result)) return transferred(serial, source.server, result);
+    // Only an SOA query can tell a failed transfer from an unreachable peer.
     this.expectSerial(serial);
-    return undefined;
+    return this.#queryAndTransfer(query, { server: source.server, result });
   }
 
-  async #queryAndTransfer(query: SerialQuery): Promise<ViewCheck> {
+  /** Where to transfer a notified serial from without an SOA query, which saves a round trip during a burst of changes. */
+  #notifiedSource({
+    servers,
+  }: SerialQuery): { serial: number; fromSerial: number; server: Endpoint } | undefined {
+    const [serial, fromSerial, soa] = [this.#notifiedSerial, this.view.serial, this.#lastSoa];
+    if (serial === undefined || fromSerial === undefined || soa === undefined) return undefined;
+    const isRecent = this.#options.clock.monotonicMs() - soa.atMs < soaReuseMs;
+    const isUsable =
+      this.#isAuthenticated && this.#failure === undefined && isSameServer(soa.server, servers[0]);
+    return isRecent && isUsable && isNewerSerial(serial, fromSerial)
+      ? { serial, fromSerial, server: soa.server }
+      : undefined;
+  }
+
+  /** @param failed a transfer that has just failed, and is not repeated with the same server */
+  async #queryAndTransfer(
+    query: SerialQuery,
+    failed?: { readonly server: Endpoint; readonly result: TransferResult },
+  ): Promise<ViewCheck> {
     this.#lastSoa = undefined;
     const key = this.#key;
     if (key === undefined || this.#options.transfers === undefined) return this.checkUnsigned(query);
@@ -194,7 +201,8 @@ export class ViewTransfer {
       this.#isAuthenticated = true;
       this.#lastSoa = { server: verdict.signed.server, atMs: this.#options.clock.monotonicMs() };
       this.#retries.recordQuery(this.#options.clock.monotonicMs() - sentAtMs);
-      return this.#syncTo(serial, verdict.signed.server, query);
+      const known = isSameServer(verdict.signed.server, failed?.server) ? failed?.result : undefined;
+      return this.#syncTo(serial, verdict.signed.server, { signal: query.signal, known });
     }
     // Any signed response authenticates the peer, whatever its rcode. After a timeout it must authenticate again.
     this.#isAuthenticated = isSigned(verdict);
@@ -255,7 +263,11 @@ export class ViewTransfer {
     return result;
   }
 
-  async #syncTo(reported: number, server: Endpoint, { signal }: SerialQuery): Promise<ViewCheck> {
+  async #syncTo(
+    reported: number,
+    server: Endpoint,
+    { signal, known }: { readonly signal: AbortSignal; readonly known: TransferResult | undefined },
+  ): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server, reported);
     const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
@@ -263,7 +275,7 @@ export class ViewTransfer {
     const request = this.#requestFor(serial);
     if (request === undefined) return transferred(serial, server, { change: undefined, isBehind: false });
     if (this.#failure === undefined) {
-      const result = await this.#transferTo(serial, { server, ...request }, signal);
+      const result = known ?? (await this.#transferTo(serial, { server, ...request }, signal));
       if (!("failure" in result)) return transferred(serial, server, result);
       if (result.isTooLarge === true) this.#oversized = this.#attempted(undefined, serial);
       if (result.failure !== undefined) this.#setFailure(result.failure);

@@ -39,8 +39,17 @@ export const weights: PolicySetting<Fields> = {
   describe: (fields) => fields.weight && { text: `weights ${itemsOf(fields).join(" ")}` },
 };
 
+const hugeIndex = 2 ** 31;
+
 export function weightsFrom(entries: readonly (readonly [geoTag: string, weight: number])[]): Fields {
-  return entries.length === 0 ? {} : { weight: Object.fromEntries(entries) };
+  if (entries.length === 0) return {};
+  const weight = Object.fromEntries(entries);
+  // For a geo tag such as 1023, V8 allocates an array of that length. A huge index makes it use a hash table instead.
+  if (entries.some(([tag]) => /^\d+$/.test(tag)) && !(hugeIndex in weight)) {
+    weight[hugeIndex] = 0;
+    Reflect.deleteProperty(weight, hugeIndex);
+  }
+  return { weight };
 }
 
 function itemsOf({ weight = {} }: Fields): readonly string[] {

@@ -1,4 +1,4 @@
-import { textHash } from "../decide/text-hash.ts";
+import { textHash } from "../text/text-hash.ts";
 import { stringsOf, txtData } from "./txt-data.ts";
 
 /** A change of one host's local targets or policy. */

@@ -1,6 +1,6 @@
 import { foldNameText, foldTypeText, isTypeText } from "@meridian/dns";
 import { canonicalName } from "../names/dns-name.ts";
-import { shortMessage } from "./record-problems.ts";
+import { shortenMiddle } from "../text/short-text.ts";
 
 /**
  * Longer text is invalid, and is shortened before it becomes a key. V8 hashes very long strings by their length alone, so they
@@ -15,7 +15,7 @@ const plainName = /^(?:[\w*-]+\.)*[\w*-]+\.?$/;
  * spellings are the same name. An invalid name is returned unchanged, for the server to reject.
  */
 export function canonicalOwner(text: string): string {
-  if (text.length > lengthMax) return canonicalName(shortMessage(text));
+  if (text.length > lengthMax) return canonicalName(shortenMiddle(text));
   if (plainName.test(text)) return canonicalName(text);
   try {
     return foldNameText(text);
@@ -26,7 +26,7 @@ export function canonicalOwner(text: string): string {
 
 /** Normalises a record type: `TYPE1` (RFC 3597 §5) becomes `A`. */
 export function canonicalType(text: string): string {
-  if (text.length > lengthMax) return shortMessage(text);
+  if (text.length > lengthMax) return shortenMiddle(text);
   // An exception for each of thousands of unknown types would be slow.
   return isTypeText(text) ? foldTypeText(text) : text.toUpperCase();
 }

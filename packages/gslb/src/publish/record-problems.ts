@@ -43,13 +43,3 @@ export class RecordProblems extends EventEmitter<RecordProblemsEvents> {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 }
-
-/** About what an event holds. */
-const messageLengthMax = 1_000;
-
-/** Cuts the middle of a message, because it starts with a name of any length and ends with the remedy. */
-export function shortMessage(message: string): string {
-  if (message.length <= messageLengthMax) return message;
-  // Unlike a concatenation, the result of `join` does not keep the long string in memory.
-  return [message.slice(0, messageLengthMax / 2), message.slice(-messageLengthMax / 2)].join("...");
-}

@@ -39,7 +39,7 @@ export const serialsName = "meridian-localtargets-serials";
 /** Conflicts are normal while the content keeps changing, and a failed claim withdraws the view. */
 const attemptsMax = 20;
 /**
- * After a conflict, a replica must read before it writes, so it always loses to one that writes without a pause. After this many
+ * After a conflict, a replica must get the new version before it writes, so it mostly loses to one that writes without a pause. After this many
  * writes for one zone, a replica therefore pauses for twice as long as the last write took.
  */
 const consecutiveWritesMax = 3;
@@ -57,7 +57,7 @@ export class SerialStore extends EventEmitter<{ change: [] }> {
   /** The last version seen, which saves a read before each write. */
   #known: ConfigMap | undefined;
   #watched: ConfigMap["data"];
-  /** A watched version that has replaced `#known`. Writing on top of it saves a conflict and a read. */
+  /** A watched version that is newer than `#known`. Writing on top of it saves a conflict and a read. */
   #successor: ConfigMap | undefined;
   readonly #newest = new Map<string, number>();
   #queue: Promise<unknown> = Promise.resolve();

@@ -21,6 +21,7 @@ import {
 } from "../protocol/published-host.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { shortenMiddle } from "../text/short-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
@@ -28,7 +29,7 @@ import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
 import type { Claim, RecordSource } from "./record-claims.ts";
 import { RecordIndex, type DeclaredPolicy, type EndpointProblem } from "./record-index.ts";
-import { shortMessage, type RecordProblems } from "./record-problems.ts";
+import type { RecordProblems } from "./record-problems.ts";
 import { RefusalEvents } from "./refusal-events.ts";
 import { reservedSubtree } from "./reserved-names.ts";
 import type { SerialStore } from "./serial-store.ts";
@@ -423,6 +424,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     }
     for (const host of hosts) {
       yield;
+      const before = policies.get(host);
       const change = stale?.has(host) === true ? undefined : named.get(host);
       if (change?.declared !== undefined) policies.set(host, change.declared);
       else if (change !== undefined) policies.delete(host);
@@ -431,7 +433,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       view.set(publishedName(host, zone.origin), viewRecords(host, zone, policy));
       if (!this.#isOpen) continue;
       view.touch();
-      const namespace = publishedNamespace(policy?.policyText ?? "") ?? "";
+      const namespace = publishedNamespace((policy ?? before)?.policyText ?? "") ?? "";
       live.addChange({ host, namespace, at: this.#runtime.clock.now() });
     }
   }
@@ -457,7 +459,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
 
   /** Records a name's current problems, with one event for each new one. */
   #report(name: string, problems: readonly EndpointProblem[]): void {
-    const shortened = problems.map((problem) => ({ ...problem, message: shortMessage(problem.message) }));
+    const shortened = problems.map((problem) => ({ ...problem, message: shortenMiddle(problem.message) }));
     this.#options.problems.set(name, shortened);
     for (const problem of shortened) this.#refusals.report(problem);
   }

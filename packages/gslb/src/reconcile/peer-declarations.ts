@@ -90,10 +90,10 @@ export class PeerDeclarations {
   }
 
   /** Records events on the ZoneDelegation when its peer-only hosts, or their unsupported policies, change. */
-  report(zone: string, hosts: readonly string[]): void {
+  *report(zone: string, hosts: readonly string[]): Steps {
     const { zoneObject, events } = this.#options;
     const before = this.#reported.get(zone);
-    const now = { hosts: hosts.join(), unsupported: this.#unsupportedText(zone, hosts) };
+    const now = { hosts: hosts.join(), unsupported: yield* this.#unsupportedText(zone, hosts) };
     this.#reported.set(zone, now);
     const object = zoneObject(zone);
     if (object !== undefined && hosts.length > 0 && now.hosts !== before?.hosts)
@@ -118,7 +118,7 @@ export class PeerDeclarations {
   }
 
   /** Describes the first peer with such a policy. */
-  #unsupportedText(zone: string, hosts: readonly string[]): string | undefined {
+  *#unsupportedText(zone: string, hosts: readonly string[]): Steps<string | undefined> {
     // Thousands of hosts share a few policies.
     const settings = new Map<string, string | undefined>();
     for (const { geoTag, transferredView } of this.#options.peers.sessions(zone)) {
@@ -127,7 +127,12 @@ export class PeerDeclarations {
         if (!settings.has(text)) settings.set(text, unsupportedSetting(text));
         return settings.get(text);
       };
-      const affected = hosts.filter((host) => settingOf(host) !== undefined);
+      const affected: string[] = [];
+      for (const host of hosts) {
+        const parsedCount = settings.size;
+        if (settingOf(host) !== undefined) affected.push(host);
+        if (settings.size > parsedCount) yield;
+      }
       if (affected.length > 0)
         return `peer ${geoTag} has a policy that this version does not support (${settingOf(affected[0]!)}) for ${truncatedList(affected, listedHostsMax)}, so answers may differ; upgrade this cluster`;
     }

@@ -5,7 +5,6 @@ import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
-import { textHash } from "../decide/text-hash.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { TransferredView } from "../peers/transferred-view.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
@@ -14,6 +13,7 @@ import { SlicedWork } from "../tasks/sliced-work.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { applyTransfer } from "../testdata/apply-transfer.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
+import { textHash } from "../text/text-hash.ts";
 import { peerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
 import { PeerOnlyHosts } from "./peer-only-hosts.ts";
 

@@ -2,7 +2,6 @@ import { absentIfNotFound, withDesired, type KubeClient, type Lister } from "@me
 import { deepEqual, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
@@ -10,6 +9,7 @@ import { isPeerOnlyEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "..
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { withDecisions } from "../status/decision-annotation.ts";
 import { EndpointClient } from "../status/endpoint-client.ts";
+import { textHash } from "../text/text-hash.ts";
 import { peerOnlyEndpoint, storedPeerOnlyHosts } from "./peer-only-endpoint.ts";
 
 export interface PeerOnlyShardsOptions {

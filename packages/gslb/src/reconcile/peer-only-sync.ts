@@ -126,6 +126,6 @@ export class PeerOnlySync {
     // `PeerOnlyHosts.touchAll` misses a removed zone that has no hosts yet.
     if (wasServed && !isServed()) this.touch(zone);
     else if (!this.#outdatedZones.has(zone))
-      declarations.report(zone, [...admitted].filter(isPeerOnly).sort());
+      yield* declarations.report(zone, [...admitted].filter(isPeerOnly).sort());
   }
 }

@@ -3,6 +3,7 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { proxiesMax } from "../resources/status-limits.ts";
 import { servicesAt } from "./exposed-services.ts";
 import { teardownOf, type Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
@@ -138,7 +139,9 @@ export function proxyState(
   { status }: Gslb,
   reads: RecordedReads,
 ): Pick<Frontend, "port" | "proxyOutage" | "proxies"> {
-  const known = (status?.proxies ?? []).flatMap((proxy) => (proxy.gateway === gateway ? proxy.service : []));
+  const known = (status?.proxies ?? [])
+    .slice(0, proxiesMax)
+    .flatMap((proxy) => (proxy.gateway === gateway ? proxy.service : []));
   const candidates =
     addresses.length > 0
       ? addresses.map((address) => servicesAt(address, reads))

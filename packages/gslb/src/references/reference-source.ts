@@ -3,6 +3,8 @@ import { readyNodes } from "../decide/health/health.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
+import { shortText } from "../text/short-text.ts";
+import { wideTextHash } from "../text/text-hash.ts";
 import { decodingCost, itemCost, ResolutionCost } from "./resolution-cost.ts";
 import type { SliceSummary } from "./service-ports.ts";
 
@@ -37,7 +39,12 @@ export interface ReferenceSource {
 
 /** The dependency key for an object: `routes.example demo/app`. */
 export function objectDependency(kind: ObjectKind, key: string): string {
-  return `${kindName(kind)} ${key}`;
+  return `${kindName(kind)} ${shortKey(key)}`;
+}
+
+/** Each Gslb keeps its dependencies, so a long key is hashed. Its start, with the namespace, is kept. */
+function shortKey(key: string): string {
+  return key.length <= 80 ? key : shortText(key, 64) + wideTextHash(key).toString(36);
 }
 
 /** What a reader needs of EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
@@ -48,7 +55,7 @@ export function slicesDependency(serviceKey: string, part: SlicePart): string {
 }
 
 export function exposedServicesDependency(indexKey: string): string {
-  return `exposed ${indexKey}`;
+  return `exposed ${shortKey(indexKey)}`;
 }
 
 /** A label selector query for a kind, in one namespace or in all. */

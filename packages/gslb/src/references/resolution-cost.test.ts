@@ -93,6 +93,18 @@ const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> 
     /entries in spec.gateways/,
     () => [virtualService({ hosts: hosts(1), gateways: names(20_000), ...toHosts("s") })],
   ],
+  "many short Traefik hosts": [
+    /has over 50,000 hosts/,
+    () => [
+      traefik("IngressRoute", {
+        routes: times(6, () => ({
+          match: `Host(${names(10_000)
+            .map((name) => `"${name}"`)
+            .join()})`,
+        })),
+      }),
+    ],
+  ],
   "a long port name": [
     /a name with over 1,000 characters/,
     () => [
@@ -315,4 +327,15 @@ test("a long list of ports is narrowed to those that can match", () => {
     { port: 9002, targetPort: "http" },
   ];
   assert.deepEqual(candidatePorts([...ports(5_000), ...wanted], new Set(["web"]), [8080]), wanted);
+});
+
+test("dependencies on long names are short and distinct", () => {
+  const { reads } = resolve([
+    sharedPaths(
+      1,
+      names(100).map((name) => name.padStart(900, "x")),
+    ),
+  ]);
+  assert.ok(reads.objects.size > 100);
+  for (const dependency of reads.objects) assert.ok(dependency.length < 100, dependency);
 });

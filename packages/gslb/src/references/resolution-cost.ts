@@ -16,6 +16,8 @@ const stepCostMax = 200_000;
 /** Limits the memory of partial results, which the budget has not admitted yet. */
 const totalCostMax = 5_000_000;
 const nameLengthMax = 1_000;
+/** No Gslb serves more. Very short hosts cost few operations, but each takes memory before the budget is checked. */
+const hostsMax = 50_000;
 
 export const hostsAndBackends = "combinations of hosts, rules and backends";
 
@@ -60,6 +62,12 @@ export class ResolutionCost {
   checkName({ length }: string): void {
     if (this.isCounting && length > nameLengthMax)
       throw new TooComplexError(`contains a name with over ${counted(nameLengthMax, "character")}`);
+  }
+
+  /** @throws TooComplexError */
+  checkHostCount(count: number): void {
+    if (this.isCounting && count > hostsMax)
+      throw new TooComplexError(`has over ${counted(hostsMax, "host")}`);
   }
 
   setHostCount(count: number): void {

@@ -4,6 +4,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { listOf, shortTag } from "../policy/setting-values.ts";
+import { weightsFrom } from "../policy/weights.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { joinMessages } from "../text/short-text.ts";
 import { exposedAddresses } from "./addresses/exposed-addresses.ts";
@@ -47,3 +48,10 @@ for (const [name, parse] of Object.entries({
     assert.ok(liveMiB() - before < 3);
     assert.ok(values.every(Boolean));
   });
+
+test("a numeric geo tag does not allocate an array", () => {
+  const before = liveMiB();
+  const values = Array.from({ length: 1_000 }, () => weightsFrom([["1023", 1]]));
+  assert.ok(liveMiB() - before < 3);
+  assert.deepEqual(values[0], { weight: { 1023: 1 } });
+});

@@ -1,6 +1,6 @@
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
-import { canonicalName } from "../names/dns-name.ts";
+import { canonicalName, nameLengthMax } from "../names/dns-name.ts";
 import {
   assumeHealthyAnnotation,
   ignoreDataPlaneAnnotation,
@@ -8,9 +8,10 @@ import {
   booleanAnnotationProblems,
 } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
+import { proxiesMax } from "../resources/status-limits.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
-import { joinMessages } from "../text/short-text.ts";
+import { joinMessages, shortText } from "../text/short-text.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
@@ -24,9 +25,6 @@ export interface ServerList {
   readonly proxies: readonly GslbProxy[];
 }
 
-/** Limits `status.proxies`, which would otherwise have an entry for each combination of Gateway and Service. */
-const proxiesMax = 256;
-
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
 export function* serverList(
   rules: readonly HostRouting[],
@@ -38,8 +36,9 @@ export function* serverList(
   const hosts = new Map<string, HostRouting[]>();
   for (const rule of rules) {
     yield;
-    const host = withoutFinalDot(rule.host);
+    const host = hostOf(rule);
     if (host !== "") getOrInsert(hosts, canonicalName(host), () => []).push(rule);
+    cost.checkHostCount(hosts.size);
   }
   const services = new BackendServices(reads, {
     assumesHealthy: isAnnotationTrue(gslb, assumeHealthyAnnotation),
@@ -65,7 +64,7 @@ export function* serverList(
     }
     const state = stateOf(distinct(own.map(({ frontend }) => frontend)));
     cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
-    const host = withoutFinalDot(own[0]!.host);
+    const host = hostOf(own[0]!);
     servers.push({ host, ...(yield* services.of(host, [...backends])), ...state });
     yield;
   }
@@ -123,7 +122,8 @@ function distinct<T>(values: readonly (T | undefined)[]): readonly T[] {
   return [...new Set(values)].filter((value) => value !== undefined);
 }
 
-/** Keeps the case. A name that ends in two dots is invalid, and is left as it is to be rejected later. */
-function withoutFinalDot(host: string): string {
+/** Removes the final dot, and keeps the case. An invalid name stays invalid, to be rejected later. */
+function hostOf({ host }: HostRouting): string {
+  if (host.length > 2 * nameLengthMax) return shortText(host, 2 * nameLengthMax);
   return host.endsWith(".") && !host.endsWith("..") ? host.slice(0, -1) : host;
 }

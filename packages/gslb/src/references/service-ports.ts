@@ -1,7 +1,7 @@
 import type { EndpointSlice, Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { endpointSummary, type EndpointSummary } from "../decide/health/health.ts";
-import { memoizeOnList } from "../decide/memoize-on-list.ts";
+import { memoizedLengthMin, memoizeOnList } from "../decide/memoize-on-list.ts";
 
 export type ServicePort = NonNullable<NonNullable<Service["spec"]>["ports"]>[number];
 
@@ -43,9 +43,16 @@ export function slicesServing(
 
 /** Looks up the container ports that a Service port leads to. There are none for a named target port that no Pod has. */
 export function targetPortsIn(slices: readonly SliceSummary[]): (port: ServicePort) => readonly number[] {
-  const byName = memoizeOnList(slices, ["target ports"], () => portsByName(slices));
-  return (port) =>
-    hasNamedTarget(port) ? (byName.get(nameOf(port)) ?? []) : [Number(port.targetPort || port.port)];
+  let indexes: readonly ReadonlyMap<string, readonly number[]>[] | undefined;
+  return (port) => {
+    if (!hasNamedTarget(port)) return [Number(port.targetPort || port.port)];
+    // A short list is not memoized, although each of its slices can have thousands of ports.
+    indexes ??=
+      slices.length < memoizedLengthMin
+        ? slices.map((slice) => memoizeOnList(slice.ports, ["target ports"], () => portsByName([slice])))
+        : [memoizeOnList(slices, ["target ports"], () => portsByName(slices))];
+    return indexes.flatMap((byName) => byName.get(nameOf(port)) ?? []);
+  };
 }
 
 /** Limits each kind of match in `candidatePorts`. */
@@ -72,8 +79,12 @@ export function candidatePorts(
 function portsByName(slices: readonly SliceSummary[]): ReadonlyMap<string, readonly number[]> {
   const byName = new Map<string, number[]>();
   for (const { ports } of slices)
-    for (const each of ports)
-      if (typeof each.port === "number") getOrInsert(byName, nameOf(each), () => []).push(each.port);
+    for (const each of ports) {
+      const { port } = each;
+      if (typeof port !== "number") continue;
+      const numbers = getOrInsert(byName, nameOf(each), () => [port]);
+      if (numbers.at(-1) !== port) numbers.push(port);
+    }
   return byName;
 }
 

@@ -6,6 +6,8 @@ import type { GslbStatus } from "./gslb.ts";
 export const hostServicesMax = 1_000;
 /** More than fit in a record set. Each reconcile handles all of them in one step. */
 export const addressesMax = 5_000;
+/** Without it, `status.proxies` would have an entry for each combination of Gateway and Service. */
+export const proxiesMax = 256;
 
 /** The addresses of both families in a status. */
 export function lastAddresses(status: GslbStatus | undefined): readonly string[] {

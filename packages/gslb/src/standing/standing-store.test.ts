@@ -4,8 +4,8 @@ import { EventEmitter } from "node:events";
 import type { ConfigMap } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
-import { textHash } from "../decide/text-hash.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
+import { textHash } from "../text/text-hash.ts";
 import { StandingStore, type StandingStoreOptions } from "./standing-store.ts";
 
 test("a follower keeps nothing of a host that was deleted before the leader stored it", () => {

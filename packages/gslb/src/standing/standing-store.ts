@@ -4,10 +4,10 @@ import { configMapType, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
-import { textHash } from "../decide/text-hash.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
 import { parseDocument, parseJson, recordOf } from "../resources/stored-json.ts";
+import { textHash } from "../text/text-hash.ts";
 import { storedSchemas, type StoredKinds } from "./stored-standing.ts";
 
 export interface StandingStoreOptions {

@@ -133,6 +133,11 @@ function outageIn(
   return isOngoing ? { ...reported, id: (last?.id ?? 0) + idTolerance + 1 } : undefined;
 }
 
+/** More than a cluster publishes. */
+const requestsPerReportMax = 400;
+/** Limits both the IDs of applied requests and the events, which a faulty peer could keep adding. */
+const rememberedMax = 2_000;
+
 /** @param outage the latest outage of the cluster that stores the requests */
 function withRequests(
   before: ClusterStanding,
@@ -144,11 +149,14 @@ function withRequests(
 ): ClusterStanding {
   const hasJustReturned = outage?.isReportable === true && (outage.end ?? now) > now - 1_000;
   const knownUntil = hasJustReturned ? outage.since + driftMs : undefined;
-  let standing = before;
-  for (const { id, hosts, isOld = false } of requests) {
-    if (id in standing.requests) continue;
-    const applied = Object.entries(standing.requests).filter(([, at]) => at > now - requestLifetimeMs);
-    standing = { ...standing, requests: { ...Object.fromEntries(applied), [id]: now } };
+  const unknown = requests.slice(0, requestsPerReportMax).filter(({ id }) => !(id in before.requests));
+  if (unknown.length === 0) return before;
+  const remembered = Object.entries(before.requests).filter(([, at]) => at > now - requestLifetimeMs);
+  const applied = Object.fromEntries(remembered.slice(-rememberedMax));
+  let standing: ClusterStanding = { ...before, requests: applied };
+  for (const { id, hosts, isOld = false } of unknown) {
+    if (id in applied) continue;
+    applied[id] = now;
     // An old request may be unknown because this cluster was upgraded or lost its state. It was meant for earlier delays.
     if (isOld && !hasJustReturned) continue;
     standing = withEvent(standing, (number) => ({ kind: "failback", number, hosts, knownUntil }), now);
@@ -163,5 +171,8 @@ function withEvent(
 ): ClusterStanding {
   // Numbers start from the time, so that they keep increasing if this record is lost and the hosts' are not.
   const number = Math.max((standing.events.at(-1)?.number ?? 0) + 1, Math.floor(now / 1000));
-  return { ...standing, events: [...recentEvents(standing, now), { ...eventOf(number), at: now }] };
+  return {
+    ...standing,
+    events: [...recentEvents(standing, now).slice(-rememberedMax), { ...eventOf(number), at: now }],
+  };
 }

@@ -8,6 +8,7 @@ import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts"
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
+import { shortText } from "../text/short-text.ts";
 import { isTooLarge } from "../text/stored-messages.ts";
 import { desiredEndpoint, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
@@ -207,7 +208,7 @@ export class GslbWriter {
       if (!isWriteRejected(error)) throw error;
       // A retry is unlikely to succeed, so the next plan reports the rejection in the status. A retry can come before that plan.
       if (!this.#rejections.has(key)) {
-        this.#rejections.set(key, error.status.message ?? error.message);
+        this.#rejections.set(key, shortText(error.status.message ?? error.message));
         this.#options.onRejectionChange(key);
       } else if (findCondition(plan.status.conditions, "Programmed")?.status !== "True")
         await this.#writeRejection(gslb, plan, signal);

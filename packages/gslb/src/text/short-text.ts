@@ -22,3 +22,13 @@ export function joinMessages(messages: Iterable<string>): string {
   }
   return shortText(parts.join("; "));
 }
+
+/** About what an event holds. */
+const eventLengthMax = 1_000;
+
+/** For text whose end matters: the remedy in a message, or the zone in a name. */
+export function shortenMiddle(message: string): string {
+  if (message.length <= eventLengthMax) return message;
+  // Unlike a concatenation, the result of `join` does not keep the long string in memory.
+  return [message.slice(0, eventLengthMax / 2), message.slice(-eventLengthMax / 2)].join("...");
+}

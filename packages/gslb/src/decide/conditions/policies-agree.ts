@@ -6,11 +6,12 @@ import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from ".
 import { withoutNamespace } from "../../protocol/published-host.ts";
 import type { Steps } from "../../tasks/steps.ts";
 import { listed } from "../../text/phrases.ts";
+import { joinMessages, shortText } from "../../text/short-text.ts";
 import { reportsPolicyOf } from "../../text/stored-messages.ts";
 import type { GslbPolicy } from "../gslb-policy.ts";
 import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
-import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 
 /** A Gslb is usually edited in one cluster after another, so a difference is reported only once it is this old. */
 const graceMs = 5_000;
@@ -45,12 +46,13 @@ export function* policyDifference(
       if (family !== "A" || policyText === undefined) continue;
       if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
       const settings = getOrInsert(settingsByPolicy, `${policyTtl} ${policyText}`, () =>
-        differingSettings(policy, policyText, policyTtl),
+        shortText(differingSettings(policy, policyText, policyTtl)),
       );
       if (settings === "") continue;
       if (fleet?.(zone).standingPeers?.includes(geoTag) !== true) maybeOlder.add(geoTag);
       getOrInsert(hostsByDifference, `peer ${geoTag} has ${settings}`, () => []).push(host);
     }
+    if (hostsByDifference.size >= messagePartsMax) break;
     yield;
   }
   if (hostsByDifference.size === 0) return undefined;
@@ -60,7 +62,7 @@ export function* policyDifference(
   );
   const upgrade =
     maybeOlder.size === 0 ? "" : `, and upgrade ${listed([...maybeOlder].sort())} if the difference remains`;
-  const message = `${differences.join("; ")}; answers depend on which cluster is queried; use the same spec and annotations in every cluster${upgrade}`;
+  const message = `${joinMessages(differences)}; answers depend on which cluster is queried; use the same spec and annotations in every cluster${upgrade}`;
   // The minimum covers a clock that was set back.
   return {
     message,

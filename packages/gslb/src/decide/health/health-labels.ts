@@ -75,15 +75,25 @@ export function withHealthLabels(
   if (check && isWithdrawnEverywhere(check.addresses)) current.push([prefixes.outsideWithdrawal, "true"]);
   if (check?.hadCertificate === true) current.push([prefixes.certificate, "true"]);
   // A load balancer that is being replaced has no address for a while, and the next one must still pass first.
-  if (check?.addresses.length === 0)
-    for (const label of healthLabels(stored.answers))
-      if (!label[0].startsWith(prefixes.baseline)) current.push(label);
+  if (check?.addresses.length === 0) current.push(...inheritedLabels(stored));
   if (current.length === 0 && healthLabels(records).length === 0) return records;
   return records.map((record) => {
     if (canonicalName(record.dnsName ?? "") !== canonicalName(host)) return record;
     const others = Object.entries(record.labels ?? {}).filter((label) => !isHealthLabel(label));
     return { ...record, labels: Object.fromEntries([...others, ...current]) };
   });
+}
+
+/** A tenant can store any labels, and the budget does not count those of addresses that are gone. */
+const inherited = { countMax: 64, lengthMax: 128 };
+
+function inheritedLabels({ answers }: StoredHost): readonly Label[] {
+  const labels = healthLabels(answers).filter(
+    ([name, value]) => name.length + value.length <= inherited.lengthMax,
+  );
+  return allPrefixes
+    .filter((prefix) => prefix !== prefixes.baseline)
+    .flatMap((prefix) => labels.filter(([name]) => name.startsWith(prefix)).slice(0, inherited.countMax));
 }
 
 function healthLabels(records: readonly DnsEndpointRecord[]): readonly Label[] {

@@ -1,5 +1,5 @@
 import type { ServiceHealthPolicy } from "../../resources/gslb.ts";
-import { wideTextHash } from "../text-hash.ts";
+import { wideTextHash } from "../../text/text-hash.ts";
 
 /** The health of one Service: it has a ready endpoint, has none, or does not exist. */
 export type BackendHealth = "healthy" | "unhealthy" | "notFound";

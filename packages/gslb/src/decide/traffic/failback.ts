@@ -6,7 +6,7 @@ import { overlaps } from "../../text/overlaps.ts";
 import type { Deferral } from "../decision.ts";
 import { mayServeUnseen, selfIn, type Member } from "./members.ts";
 import { isWaiting, withPhase, type Standing } from "./standing.ts";
-import { activeDrains, drainDeferral, type TrafficState } from "./traffic-state.ts";
+import { activeDrains, drainDeferral, effectiveDrains, type TrafficState } from "./traffic-state.ts";
 
 /** What the rules of the failback delay read. */
 export interface FailbackFacts {
@@ -39,7 +39,7 @@ export function fleetDeferrals({ host, policy, fleet, now }: FailbackFacts): rea
   // A threshold means that short outages change nothing, however many there are.
   const flapping = policy.splitBrainThresholdSeconds === 0 ? fleet.flapping : [];
   return [
-    ...activeDrains(fleet, host, now).map(drainDeferral),
+    ...effectiveDrains(activeDrains(fleet, host, now)).map(drainDeferral),
     ...flapping.map((geoTag): Deferral => ({
       geoTag,
       rule: "Flapping",

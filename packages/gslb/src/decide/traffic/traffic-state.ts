@@ -74,6 +74,21 @@ export function activeDrains({ drains }: TrafficState, host: string, now: number
   );
 }
 
+/** Each host keeps its drains, to explain its answer. */
+const explainedDrainsMax = 16;
+
+/** Reduces many drains to the one per cluster that decides: that with the smallest share, and then the latest end. */
+export function effectiveDrains(drains: readonly Drain[]): readonly Drain[] {
+  if (drains.length <= explainedDrainsMax) return drains;
+  const strongest = new Map<string, Drain>();
+  for (const drain of drains) {
+    const { geoTag, share = 0, until = Infinity } = drain;
+    const { share: knownShare = 0, until: knownUntil = Infinity } = strongest.get(geoTag) ?? drain;
+    if (share < knownShare || (share === knownShare && until >= knownUntil)) strongest.set(geoTag, drain);
+  }
+  return [...strongest.values()];
+}
+
 export function drainDeferral({ geoTag, until, source, share, nameServer }: Drain): Deferral {
   const end = until === undefined ? "" : ` until ${formatTime(until)}`;
   return {

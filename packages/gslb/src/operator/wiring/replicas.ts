@@ -1,7 +1,6 @@
 import type { NotifyHandler } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
-import { textHash } from "../../decide/text-hash.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
@@ -17,6 +16,7 @@ import { SiblingIntroductions } from "../../replicas/sibling-introductions.ts";
 import { SiblingMonitor } from "../../replicas/sibling-monitor.ts";
 import type { LocalSnapshot } from "../../snapshot/local-snapshot.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
+import { textHash } from "../../text/text-hash.ts";
 import type { OperatorOptions } from "../options.ts";
 import type { Sources } from "../sources.ts";
 

@@ -35,9 +35,12 @@ function* httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): S
     );
   const backends: Backend[] = [];
   const problems: ReferenceProblem[] = [];
-  // The loop also visits the entries that it adds.
-  const proxies = new Map([[objectKey(root.metadata), root]]);
-  for (const [key, proxy] of proxies) {
+  // The loop also visits the entries that it adds. They are keys, so that not all objects are decoded at once.
+  const proxies = new Set([objectKey(root.metadata)]);
+  for (const key of proxies) {
+    const proxy = proxies.size === 1 ? root : reads.get(httpProxyObjects, key);
+    // Its deletion causes another reconcile.
+    if (proxy === undefined) return { is: "pending" };
     const fault = faultOf(proxy);
     if (fault !== undefined) {
       const message = `Contour cannot serve ${fault.isFatal ? "" : "a part of "}HTTPProxy ${key}: ${fault.message}`;
@@ -54,7 +57,7 @@ function* httpProxyRouting(root: HttpProxy, gslb: Gslb, reads: RecordedReads): S
       reads.cost.spend(itemCost, "includes");
       const child = reads.get(httpProxyObjects, childKey);
       if (child !== undefined && child.spec?.virtualhost === undefined) {
-        proxies.set(childKey, child);
+        proxies.add(childKey);
         continue;
       }
       backends.push(...failure);

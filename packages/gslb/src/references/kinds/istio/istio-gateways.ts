@@ -106,7 +106,7 @@ export function serverState(
   return { port, proxies: keysOf(proxies), proxyOutage: proxyOutage(proxies, reads) };
 }
 
-export function containsLabels(labels: Labels, part: Labels): boolean {
+function containsLabels(labels: Labels, part: Labels): boolean {
   return Object.keys(part).every((name) => labels[name] === part[name]);
 }
 

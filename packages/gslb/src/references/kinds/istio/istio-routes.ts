@@ -11,7 +11,7 @@ import {
 } from "../../backend.ts";
 import { hostsAndBackends, textCost, valueCost, type ResolutionCost } from "../../resolution-cost.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
-import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
+import { gatewayKeys } from "./istio-gateways.ts";
 
 /** The requests for one host that arrive at one server of a Gateway. */
 export interface Traffic {
@@ -22,7 +22,7 @@ export interface Traffic {
   /** The namespace and labels of the Gateway's Pods, as far as they are known. */
   readonly workload: {
     readonly namespace?: string | undefined;
-    readonly labels: Readonly<Record<string, string>>;
+    readonly label: (name: string) => string | undefined;
   };
 }
 
@@ -140,7 +140,8 @@ function applies(
   const isForProxy =
     gateways.length > 0
       ? gatewayKeys(gateways, namespace).includes(gateway)
-      : containsLabels(workload.labels, sourceLabels) && [workload.namespace, ""].includes(sourceNamespace);
+      : Object.entries(sourceLabels).every(([name, value]) => workload.label(name) === value) &&
+        [workload.namespace, ""].includes(sourceNamespace);
   return (
     isForProxy &&
     (port === 0 || port === (server.port?.number ?? port)) &&

@@ -62,7 +62,7 @@ const hostsAndServers = "combinations of hosts and Gateway servers";
 const anyServer: IstioServer = { hosts: ["*"] };
 const meshBinding: Binding = {
   gateway: meshGateway,
-  workload: { labels: {} },
+  workload: { label: () => undefined },
   hosts: [{ server: anyServer, name: "*" }],
   frontendOf: () => ({}),
 };
@@ -129,7 +129,10 @@ function bindingOf(
   return {
     gateway,
     hosts: isExported ? serverHosts(gateway, servers.length > 0 ? servers : [anyServer], namespace) : [],
-    workload: { namespace: only?.metadata.namespace, labels: { ...selector, ...only?.spec?.selector } },
+    workload: {
+      namespace: only?.metadata.namespace,
+      label: (name) => only?.spec?.selector?.[name] ?? selector?.[name],
+    },
     frontendOf: (server) =>
       getOrInsert(frontends, server, () => ({ gateway, ...serverState(server, services, reads) })),
   };

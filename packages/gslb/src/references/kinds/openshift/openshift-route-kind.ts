@@ -35,6 +35,8 @@ export const openShiftRouteKind: ReferenceKind = {
 
 /** The namespace in which the Ingress Operator creates the Service `router-<name>` for each router. */
 const routerNamespace = "openshift-ingress";
+/** All routers are resolved in one step. */
+const routersMax = 100;
 
 function routeRouting(route: OpenShiftRoute, gslb: Gslb, reads: RecordedReads): Routing {
   const { host: specHost = "", wildcardPolicy, tls } = route.spec ?? {};
@@ -76,7 +78,7 @@ function backendsOf({ metadata: { namespace = "" }, spec = {} }: OpenShiftRoute)
 }
 
 function routersOf({ status }: OpenShiftRoute): readonly RouterStatus[] {
-  return status?.ingress ?? [];
+  return status?.ingress?.slice(0, routersMax) ?? [];
 }
 
 function nameOf({ routerName = "" }: RouterStatus): string {

@@ -36,6 +36,7 @@ export const ingressRouteKind: ReferenceKind = {
 function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedReads): Steps<Routing> {
   const walk = new BackendWalk(reads);
   const rules: { readonly hosts: readonly string[]; readonly backends: readonly Backend[] }[] = [];
+  let hostCount = 0;
   for (const { match = "", services = [] } of route.spec?.routes ?? []) {
     reads.cost.spend(itemCost + (match.length >> 1), "characters in its rules");
     const matchers = ruleMatchers(match);
@@ -43,10 +44,9 @@ function* ingressRouteRouting(route: IngressRoute, gslb: Gslb, reads: RecordedRe
       matchers.flatMap(({ name, values }) => (names.includes(name) ? values : []));
     const paths = valuesOf("path", "pathprefix", "pathregexp");
     const isSolver = paths.length > 0 && paths.every(isAcmeChallenge);
-    rules.push({
-      hosts: valuesOf("host", "hostheader"),
-      backends: isSolver ? [] : walk.ofRule(services, route),
-    });
+    const hosts = valuesOf("host", "hostheader");
+    reads.cost.checkHostCount((hostCount += hosts.length));
+    rules.push({ hosts, backends: isSolver ? [] : walk.ofRule(services, route) });
     yield;
   }
   if (walk.isPending) return { is: "pending" };
