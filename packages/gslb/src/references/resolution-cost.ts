@@ -1,5 +1,6 @@
 import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { counted } from "../text/phrases.ts";
+import { shortText } from "../text/short-text.ts";
 
 /*
  * Objects multiply each other: 5,000 hosts that share 5,000 paths fit into one Ingress, and make 25 million backends. So the
@@ -59,9 +60,11 @@ export class ResolutionCost {
   }
 
   /** @throws TooComplexError for a name that no object can have, because every Gslb would keep a copy of it */
-  checkName({ length }: string): void {
-    if (this.isCounting && length > nameLengthMax)
-      throw new TooComplexError(`contains a name with over ${counted(nameLengthMax, "character")}`);
+  checkName(name: string): void {
+    if (this.isCounting && name.length > nameLengthMax)
+      throw new TooComplexError(
+        `contains a name with over ${counted(nameLengthMax, "character")} (${JSON.stringify(shortText(name, 60))})`,
+      );
   }
 
   /** @throws TooComplexError */
