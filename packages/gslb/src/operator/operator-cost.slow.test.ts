@@ -140,8 +140,8 @@ test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and stat
     const writes = costs.takeWrites().filter((kind) => kind !== "Event");
     assert.deepEqual(writes, ["ConfigMap", "ConfigMap", "DNSEndpoint", "Gslb"]);
     const zones = costs.takeDeltas().map((delta) => delta.split(" ")[0]);
-    // The live zone holds the tree of answer digests, in which a root, a branch and a leaf change.
-    assert.deepEqual(zones, [liveName, liveName, liveName, viewName, zoneName]);
+    // The live zone holds the list of recent changes, and the tree of answer digests, in which a root, a branch and a leaf change.
+    assert.deepEqual(zones, [liveName, liveName, liveName, liveName, viewName, zoneName]);
   }
 });
 
