@@ -237,7 +237,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
         );
         assert.match(conditions, /300 hosts are affected.*all peers are reachable/);
       },
-      { withinMs: 120_000 },
+      // The poll takes about 25 s of CPU time, and other test files share the cores.
+      { withinMs: 300_000 },
     );
     await operator.untilAnswered("localtargets-h299.cloud.example.com", ["192.0.2.1"]);
     assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="Addresses".*\} 1$/m);

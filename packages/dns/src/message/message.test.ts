@@ -6,7 +6,7 @@ import { concat, hex } from "../testdata/case-zone.ts";
 import { foldTypeText, typeFromText } from "./codes.ts";
 import { composeMessage, parseMessage, type MessageRecord } from "./message.ts";
 import { rdataFromText, rdataToText } from "./rdata.ts";
-import { textToTxtData } from "./rdata-text.ts";
+import { octetsToQuotedText, textToTxtData } from "./rdata-text.ts";
 
 /** Type, input text, wire format, and the output text if it differs from the input. */
 const rdataCases: readonly (readonly [type: string, text: string, wire: string, out?: string])[] = [
@@ -311,4 +311,14 @@ test("property: composed messages round-trip through the parser", () => {
     }),
     { numRuns: 500 },
   );
+});
+
+test("TXT data with any octet, or with the most strings, is formatted as each string is alone", () => {
+  const type = typeFromText("TXT")!;
+  for (let octet = 0; octet < 256; octet++)
+    assert.equal(
+      rdataToText(type, Uint8Array.of(1, 0x61, 0, 1, octet)),
+      `"a" "" ${octetsToQuotedText(Uint8Array.of(octet))}`,
+    );
+  assert.equal(rdataToText(type, new Uint8Array(65_535)), Array(65_535).fill('""').join(" "));
 });

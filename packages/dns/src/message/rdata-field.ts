@@ -8,6 +8,7 @@ import {
   octetsFromText,
   octetsToQuotedText,
   octetsToText,
+  quotedStringsToText,
   type TextToken,
 } from "./rdata-text.ts";
 import { readName } from "./wire-name.ts";
@@ -72,11 +73,7 @@ export const characterStrings: RdataField = {
     writeString(words.next("a string").text, writer);
     for (const { text } of words.rest()) writeString(text, writer);
   },
-  toText(reader) {
-    const strings = [octetsToQuotedText(reader.take(reader.uint8()))];
-    while (reader.remaining > 0) strings.push(octetsToQuotedText(reader.take(reader.uint8())));
-    return strings.join(" ");
-  },
+  toText: quotedStringsToText,
 };
 
 /** The rest of the RDATA as one quoted string, such as a CAA value or a URI target. */

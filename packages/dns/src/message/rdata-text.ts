@@ -1,8 +1,12 @@
 import { DnsError } from "../dns-error.ts";
 import { readEscape } from "../name/name.ts";
-import { octetsKey } from "./octets.ts";
+import { octetsKey, type OctetReader } from "./octets.ts";
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+const ascii = { space: 0x20, quote: 0x22, backslash: 0x5c, tilde: 0x7e };
+/** Reused by `plainStringsToText`. An empty string takes one octet and three characters. */
+const textBuffer = new Uint8Array(3 * 65_535);
 
 /** A token of presentation format, with its quotes removed and its escapes not yet decoded. */
 export interface TextToken {
@@ -70,6 +74,36 @@ export function octetsToText(octets: Uint8Array): string {
       ? `\\${character}`
       : `\\${String(character.charCodeAt(0)).padStart(3, "0")}`,
   );
+}
+
+/** Formats the character strings that fill the rest of the RDATA. There must be at least one. */
+export function quotedStringsToText(reader: OctetReader): string {
+  const start = reader.at;
+  const plain = plainStringsToText(reader);
+  if (plain !== undefined) return plain;
+  reader.at = start;
+  const strings: string[] = [];
+  do strings.push(octetsToQuotedText(reader.take(reader.uint8())));
+  while (reader.remaining > 0);
+  return strings.join(" ");
+}
+
+/** The fast path, which builds one string for the whole record. `undefined` if the text needs an escape or is too long. */
+function plainStringsToText(reader: OctetReader): string | undefined {
+  let length = 0;
+  do {
+    const octets = reader.take(reader.uint8());
+    textBuffer[length++] = ascii.quote;
+    for (let at = 0; at < octets.length; at++) {
+      const octet = octets[at]!;
+      if (octet < ascii.space || octet > ascii.tilde || octet === ascii.quote || octet === ascii.backslash)
+        return undefined;
+      textBuffer[length++] = octet;
+    }
+    textBuffer[length++] = ascii.quote;
+    textBuffer[length++] = ascii.space;
+  } while (reader.remaining > 0);
+  return length > textBuffer.length ? undefined : decoder.decode(textBuffer.subarray(0, length - 1));
 }
 
 /**

@@ -4,7 +4,7 @@ import { includedAddresses } from "../resources/record-cost.ts";
 import { groupBy } from "../text/group-by.ts";
 import { hostReportText, parseHostReport, reportedHost } from "./host-report.ts";
 import type { ReportCipher } from "./sealed-report.ts";
-import { stringsOf, txtData, valuesOf } from "./txt-data.ts";
+import { stringsOf, txtData } from "./txt-data.ts";
 
 export interface TruncateOptions {
   readonly truncate: (addresses: readonly string[]) => readonly string[];
@@ -16,7 +16,6 @@ export interface TruncateOptions {
 /** The cost of a host includes a report of this length, which is enough for four addresses and a sealed part. */
 const includedLength = 768;
 const charsPerAddress = 32;
-const addressKeys = ["address", "target"];
 
 /** The number of addresses that take as much memory as a `HostReport` of this length. */
 export function reportSize(length: number): number {
@@ -37,14 +36,15 @@ export function truncateReport(text: string, options: TruncateOptions): string {
 
 /** Parsing an address is slow, so the lists are cut first. */
 function truncatePart(text: string, { truncate, geoTags }: TruncateOptions): string {
-  const strings = stringsOf(text);
-  const lists = addressKeys.flatMap((key) =>
-    groupBy(valuesOf(strings, key).toSorted(), (address) => String(address.includes(":")))
+  const strings = groupBy(stringsOf(text), addressPrefixOf).flatMap((group) => {
+    const prefix = addressPrefixOf(group[0]);
+    if (prefix === "") return group;
+    const addresses = group.map((each) => each.slice(prefix.length)).sort();
+    return groupBy(addresses, (address) => (address.includes(":") ? "AAAA" : "A"))
       .flatMap(truncate)
-      .map((address) => `${key}=${address}`),
-  );
-  const others = strings.filter((each) => !addressKeys.some((key) => each.startsWith(`${key}=`)));
-  const { dropped = [], waits = {}, ...report } = parseHostReport(txtData([...others, ...lists]));
+      .map((address) => prefix + address);
+  });
+  const { dropped = [], waits = {}, ...report } = parseHostReport(txtData(strings));
   const known = (tags: readonly string[]): readonly string[] =>
     geoTags.flatMap((geoTag) => tags.find((tag) => isSameTag(tag, geoTag)) ?? []);
   return hostReportText(reportedHost(text) ?? "", {
@@ -52,4 +52,10 @@ function truncatePart(text: string, { truncate, geoTags }: TruncateOptions): str
     dropped: known(dropped),
     waits: Object.fromEntries(known(Object.keys(waits)).map((tag) => [tag, waits[tag]!])),
   });
+}
+
+/** Empty for a string that holds no address. */
+function addressPrefixOf(text: string): string {
+  if (text.startsWith("address=")) return "address=";
+  return text.startsWith("target=") ? "target=" : "";
 }

@@ -5,7 +5,7 @@ export function txtData(strings: readonly string[]): string {
 
 /** The strings of TXT data in presentation form. Those with escapes are skipped. */
 export function stringsOf(data: string): readonly string[] {
-  return [...data.matchAll(/"([^"\\]*)"/g)].map(([, text = ""]) => text);
+  return data.match(/"[^"\\]*"/g)?.map((quoted) => quoted.slice(1, -1)) ?? [];
 }
 
 /** The values of all `key=value` strings with this key. */
