@@ -68,9 +68,8 @@ export function proxiesAmong(
   const candidates = services.flatMap((service) => {
     const all = service.spec?.ports ?? [];
     reads.spendOnService(objectKey(service.metadata), 8 + all.length);
-    const ports = candidatePorts(all, wantedNames, [...numbers, ...httpPort.numbers]).filter(
-      (port) => (port.protocol ?? "TCP") === protocol,
-    );
+    const ofProtocol = all.filter((port) => (port.protocol ?? "TCP") === protocol);
+    const ports = candidatePorts(ofProtocol, wantedNames, [...numbers, ...httpPort.numbers]);
     return ports.length > 0 ? { service, ports } : [];
   });
   for (const rule of rules) {
