@@ -370,3 +370,9 @@ test("a DNSEndpoint with another owner is not written", () => {
   assert.equal(result.records, undefined);
   assert.equal(conditionSummary(result, "Programmed"), "False DNSEndpointNotOwned");
 });
+
+test("an invalid spec does not hide that the Gslb exceeds the budget", () => {
+  const { status } = plan({ strategy: { type: "Wrong" }, overBudget: "0 of 1 hosts are served" });
+  const { reason, message } = status.conditions!.find(({ type }) => type === "Accepted")!;
+  assert.match(`${reason}: ${message}`, /^InvalidSpec: 0 of 1 hosts are served; .*spec\.strategy\.type/);
+});

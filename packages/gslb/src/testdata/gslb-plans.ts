@@ -33,6 +33,7 @@ export interface Given {
   readonly reference?: GslbSnapshot["reference"];
   readonly holder?: string;
   readonly zones?: readonly string[];
+  readonly overBudget?: string;
   readonly endpointProblem?: GslbSnapshot["endpointProblem"];
   readonly recordRefusals?: GslbSnapshot["recordRefusals"];
   readonly onBackend?: () => void;
@@ -81,6 +82,7 @@ export function plan(given: Given = {}): GslbPlan {
       hostState: () => given.state,
       recordRefusals: given.recordRefusals,
       ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
+      ...(given.overBudget === undefined ? {} : { overBudget: given.overBudget }),
       ...(given.geo === undefined ? {} : { geo: given.geo }),
       now: given.now ?? now,
     },

@@ -78,7 +78,11 @@ const conditions: readonly ((
 
 function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined) {
-    const message = joinMessages(policy.problems.map((problem) => problem.message));
+    const problems = policy.problems.map((problem) => problem.message);
+    // The budget comes first, because it can remove hosts, and the message may be truncated.
+    const message = joinMessages(
+      snapshot.overBudget === undefined ? problems : [snapshot.overBudget, ...problems],
+    );
     return outcome("Accepted", "False", { reason: "InvalidSpec", message });
   }
   if (snapshot.overBudget !== undefined)
