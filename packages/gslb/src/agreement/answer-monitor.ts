@@ -127,6 +127,7 @@ export class AnswerMonitor {
         tree: this.#answers.tree(zone),
         fetch: (geoTag, path) => this.#client.fetch(zone, geoTag, path),
         lagMs: (peer, difference) => this.#lagMs(zone, peer, difference),
+        zoneCount: () => this.#zones.size,
       });
       return { agreement, startedAtMs: this.#runtime.clock.monotonicMs() };
     });

@@ -22,8 +22,9 @@ export class AnswerTree {
   readonly #leaves = new Map<string, Map<string, TreeEntry>>();
   readonly #digests = new Map<string, number>();
   readonly #changed = new Set<string>();
+  /** Saves hashing a wildcard for each ancestor of a name. */
+  readonly #wildcards = new Set<string>();
   #size = 0;
-  #wildcards = 0;
 
   /** How many hosts it has, without the names of plain DNSEndpoints. */
   get size(): number {
@@ -31,10 +32,11 @@ export class AnswerTree {
   }
 
   get hasWildcards(): boolean {
-    return this.#wildcards > 0;
+    return this.#wildcards.size > 0;
   }
 
   has(host: string): boolean {
+    if (host.startsWith("*.")) return this.#wildcards.has(host);
     const id = hostId(host);
     return this.entries(id.slice(0, leafDepth)).has(id);
   }
@@ -49,9 +51,9 @@ export class AnswerTree {
     if (answer === undefined) leaf.delete(id);
     else leaf.set(id, { host, answer });
     this.#leaves.set(path, leaf);
-    const added = Number(answer !== undefined) - Number(before !== undefined);
     this.#size += Number(isBalanced(answer)) - Number(isBalanced(before));
-    if (host.startsWith("*.")) this.#wildcards += added;
+    if (answer === undefined) this.#wildcards.delete(host);
+    else if (host.startsWith("*.")) this.#wildcards.add(host);
     const change = entryDigest(id, before) ^ entryDigest(id, answer);
     for (let depth = 0; depth <= leafDepth; depth += 1) {
       const node = id.slice(0, depth);

@@ -1,3 +1,4 @@
+import { getOrInsert, unsliced } from "@meridian/runtime/internal";
 import { stringsOf } from "../protocol/txt-data.ts";
 import type { HostAnswer } from "./host-answer.ts";
 
@@ -66,12 +67,13 @@ export function parseDigestNode(data: readonly string[]): DigestNode | undefined
   const answers = new Map<string, HostAnswer>();
   for (const fields of records) {
     const values = (key: string): readonly string[] => fields.get(key) ?? [];
+    const tags = (key: string): readonly string[] => [...new Set(values(key))].sort();
     const answer = {
-      from: values("from"),
+      from: tags("from"),
       mode: values("mode")[0] ?? "",
       policy: values("policy")[0] ?? "",
-      unreachable: values("unreachable"),
-      drained: values("drained"),
+      unreachable: tags("unreachable"),
+      drained: tags("drained"),
     };
     for (const id of values("host")) answers.set(id, answer);
   }
@@ -85,6 +87,18 @@ export function parseDigestNode(data: readonly string[]): DigestNode | undefined
     answers,
     isPartial: header.has("partial"),
   };
+}
+
+/** The memory of a parsed node, with a tracked difference for each of its hosts. */
+export function digestNodeBytes({ children, answers }: DigestNode): number {
+  let bytes = 600 + 60 * children.size;
+  for (const id of answers.keys()) bytes += 300 + id.length;
+  for (const { from, mode, policy, unreachable, drained } of new Set(answers.values()))
+    bytes += [mode, policy, ...from, ...unreachable, ...drained].reduce(
+      (sum, text) => sum + 32 + text.length,
+      200,
+    );
+  return bytes;
 }
 
 function answerText({ from, mode, policy, unreachable, drained }: HostAnswer): string {
@@ -104,7 +118,8 @@ function fieldsOf(data: string): ReadonlyMap<string, readonly string[]> {
   for (const text of stringsOf(data)) {
     const [, key, encoded = ""] = stringPattern.exec(text) ?? [];
     const value = decoded(encoded);
-    if (key !== undefined && value !== undefined) fields.set(key, [...(fields.get(key) ?? []), value]);
+    if (key !== undefined && value !== undefined)
+      getOrInsert(fields, key, (): string[] => []).push(unsliced(value));
   }
   return fields;
 }

@@ -89,7 +89,9 @@ export function explainDifference(...pair: [ClusterAnswer, ClusterAnswer]): Diff
  * @param has whether the cluster has another host, in this case a wildcard
  */
 export function isNxdomain(host: string, zone: string, has: (host: string) => boolean): boolean {
-  const labels = host.split(".");
-  const wildcards = labels.slice(1).map((_, index) => ["*", ...labels.slice(index + 1)].join("."));
-  return host !== zone && !wildcards.some((wildcard) => wildcard !== host && has(wildcard));
+  for (let dot = host.indexOf("."); dot >= 0; dot = host.indexOf(".", dot + 1)) {
+    const wildcard = `*${host.slice(dot)}`;
+    if (wildcard !== host && has(wildcard)) return false;
+  }
+  return host !== zone;
 }

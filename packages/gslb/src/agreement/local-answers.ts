@@ -9,6 +9,8 @@ import type { Claim } from "../publish/record-claims.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import type { PeerOnlyHosts } from "../reconcile/peer-only-hosts.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { BackgroundBatches } from "../tasks/background-batches.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { AnswerTree } from "./answer-tree.ts";
 import { heldAnswer, hostAnswer, isComparable, staticAnswer, type HostAnswer } from "./host-answer.ts";
@@ -32,8 +34,6 @@ interface KeyedAnswer extends ZonedAnswer {
 
 /** How many hosts are read before yielding to the event loop. */
 const batchSize = 200;
-/** The pause between batches while a burst of answers is being updated, which must get the CPU first. */
-const burstPauseMs = 250;
 
 /**
  * Keeps an `AnswerTree` per zone up to date with the plans and the plain DNSEndpoints. A change is only noted when it
@@ -74,12 +74,11 @@ export class LocalAnswers {
   }
 
   async update(signal: AbortSignal): Promise<void> {
-    let read = 0;
+    const batches = new BackgroundBatches(this.#clock, { size: batchSize, gslbs: this.#inputs.gslbs });
     for (const key of [...this.#dirty]) {
       this.#dirty.delete(key);
       for (const _ of this.#replace(key, this.#read(key))) {
-        if (++read % batchSize !== 0) continue;
-        await this.#clock.sleep(this.#inputs.gslbs.isInBurst ? burstPauseMs : 0, signal);
+        if (batches.add()) await batches.pause(signal);
       }
     }
   }
@@ -87,13 +86,7 @@ export class LocalAnswers {
   #read(key: string): Iterable<ZonedAnswer> {
     const { gslbs, peerOnlyHosts } = this.#inputs;
     const peerOnly = peerOnlyHosts.read(key);
-    if (peerOnly !== undefined)
-      return [...new Set(peerOnly.source.records.map(({ dnsName = "" }) => dnsName))].flatMap((name) => {
-        const record = peerOnlyHosts.decision(name);
-        if (record === undefined) return [];
-        const answer = hostAnswer(decisionOf(record), record.policy, record);
-        return { host: record.host, zone: record.zone, answer };
-      });
+    if (peerOnly !== undefined) return peerOnlyAnswers(peerOnly.source.records, peerOnlyHosts);
     const plan = gslbs.plans.get(key)?.plan;
     return plan === undefined ? [] : plannedAnswers(plan);
   }
@@ -159,5 +152,20 @@ function* plannedAnswers(plan: GslbPlan): IterableIterator<ZonedAnswer> {
     const isServed = plan.records !== undefined && plan.recordRefusals?.has(host) !== true;
     const answer = isServed ? hostAnswer(planned.decision, plan.policy.policy, planned) : heldAnswer;
     yield { host, zone: canonicalName(planned.zone), answer };
+  }
+}
+
+function* peerOnlyAnswers(
+  records: readonly DnsEndpointRecord[],
+  peerOnlyHosts: PeerOnlyHosts,
+): IterableIterator<ZonedAnswer> {
+  for (const name of new Set(records.map(({ dnsName = "" }) => dnsName))) {
+    const record = peerOnlyHosts.decision(name);
+    if (record !== undefined)
+      yield {
+        host: record.host,
+        zone: record.zone,
+        answer: hostAnswer(decisionOf(record), record.policy, record),
+      };
   }
 }

@@ -2,8 +2,10 @@ import { WorkSlices } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { Difference } from "../decide/difference.ts";
+import type { Steps } from "../tasks/steps.ts";
+import { textHash } from "../text/text-hash.ts";
 import { childPaths, leafDepth, type AnswerTree } from "./answer-tree.ts";
-import type { DigestNode } from "./digest-records.ts";
+import { digestNodeBytes, type DigestNode } from "./digest-records.ts";
 import {
   answersDiffer,
   explainDifference,
@@ -24,6 +26,8 @@ export interface PeerComparisonOptions {
   readonly fetch: (path: string) => Promise<DigestNode | undefined>;
   /** How long a difference must last before it is reported. */
   readonly graceMs: (difference: Difference) => number;
+  /** The memory for the peer's nodes. Further ones are not compared, so fewer differing hosts are counted. */
+  readonly bytesMax: () => number;
 }
 
 /** A host that two clusters answer differently. */
@@ -34,7 +38,8 @@ export interface HostDifference {
 }
 
 interface Tracked extends HostDifference {
-  readonly outcomes: string;
+  /** A hash of both clusters' outcomes. */
+  readonly outcomes: number;
   /** When these outcomes were first seen, in monotonic milliseconds. */
   readonly sinceMs: number;
   readonly isLasting: boolean;
@@ -53,7 +58,7 @@ const emptyNode: DigestNode = { digest: 0, children: new Map(), answers: new Map
 export class PeerComparison {
   readonly #options: PeerComparisonOptions;
   /** The peer's nodes that differ, least recently fetched first. */
-  readonly #nodes = new Map<string, DigestNode>();
+  readonly #nodes = new Map<string, DigestNode & { readonly bytes: number }>();
   /** By leaf path, then by host ID. */
   readonly #leaves = new Map<string, ReadonlyMap<string, Tracked>>();
 
@@ -61,13 +66,14 @@ export class PeerComparison {
     this.#options = options;
   }
 
-  get lasting(): readonly HostDifference[] {
-    return this.#tracked().filter(({ isLasting }) => isLasting);
+  *lasting(): IterableIterator<HostDifference> {
+    for (const each of this.#tracked()) if (each.isLasting) yield each;
   }
 
   /** Whether a difference has been seen, but has not lasted long enough. */
   get isPending(): boolean {
-    return this.#tracked().some(({ isLasting }) => !isLasting);
+    for (const { isLasting } of this.#tracked()) if (!isLasting) return true;
+    return false;
   }
 
   clear(): void {
@@ -95,22 +101,31 @@ export class PeerComparison {
       for (const path of known.keys()) if (agreeing.has(path) || agreeing.has(path[0]!)) known.delete(path);
     const slices = new WorkSlices(backgroundClock(this.#options.clock));
     for (const [path, leaf] of level) {
-      this.#leaves.set(path, this.#compareLeaf(path, leaf, nowMs));
+      this.#leaves.set(path, await slices.finish(this.#compareLeaf(path, leaf, nowMs)));
       await slices.pause();
     }
   }
 
-  #tracked(): readonly Tracked[] {
-    return [...this.#leaves.values()].flatMap((leaf) => [...leaf.values()]);
+  /** A round that runs during the iteration does not change it. */
+  *#tracked(): IterableIterator<Tracked> {
+    for (const leaf of [...this.#leaves.values()]) yield* leaf.values();
   }
 
   /** Returns the peer's nodes that have these digests, as far as they are cached or can be fetched. */
   async #read(digests: ReadonlyMap<string, number>, refreshes: number): Promise<Map<string, DigestNode>> {
     const nodes = new Map<string, DigestNode>();
-    for (const [path, digest] of digests) if (digest === 0) nodes.set(path, emptyNode);
-    const cached = [...this.#nodes.keys()].filter((path) => digests.has(path) && !nodes.has(path));
+    for (const [path, digest] of digests) {
+      if (digest !== 0) continue;
+      nodes.set(path, emptyNode);
+      this.#nodes.delete(path);
+    }
+    const cached = [...this.#nodes.keys()].filter((path) => digests.has(path));
     const isCurrent = (path: string): boolean => this.#nodes.get(path)!.digest === digests.get(path);
-    const unseen = [...digests.keys()].filter((path) => !nodes.has(path) && !this.#nodes.has(path));
+    let freeBytes = this.#options.bytesMax();
+    for (const { bytes } of this.#nodes.values()) freeBytes -= bytes;
+    const unseen = [...digests.keys()].filter(
+      (path) => freeBytes > 0 && !nodes.has(path) && !this.#nodes.has(path),
+    );
     const outdated = [...unseen, ...cached.filter((path) => !isCurrent(path))].slice(0, fetchesMax);
     const current = cached.filter(isCurrent);
     for (const path of current) nodes.set(path, this.#nodes.get(path)!);
@@ -122,18 +137,24 @@ export class PeerComparison {
       await paused;
       const node = await this.#options.fetch(path);
       if (node === undefined) return;
-      // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.
+      const bytes = digestNodeBytes(node);
+      const addedBytes = bytes - (this.#nodes.get(path)?.bytes ?? 0);
       this.#nodes.delete(path);
-      this.#nodes.set(path, node);
+      if (path.length === leafDepth && freeBytes <= 0 && addedBytes > 0)
+        return void this.#leaves.delete(path);
+      freeBytes -= addedBytes;
+      // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.
+      this.#nodes.set(path, { ...node, bytes });
       nodes.set(path, node);
     });
     await Promise.all(fetches);
     return nodes;
   }
 
-  #compareLeaf(path: string, leaf: DigestNode, nowMs: number): ReadonlyMap<string, Tracked> {
+  /** Takes a step per host, because a tenant can choose names that share a leaf. */
+  *#compareLeaf(path: string, leaf: DigestNode, nowMs: number): Steps<ReadonlyMap<string, Tracked>> {
     const { tree, zone, self, peer, graceMs } = this.#options;
-    const entries = tree.entries(path);
+    const entries = new Map(tree.entries(path));
     const missingIn = (geoTag: string, isNx: boolean): Difference => ({
       cause: isNx ? "NXDomain" : "GslbMissing",
       clusters: [self, peer].sort(),
@@ -141,6 +162,7 @@ export class PeerComparison {
     });
     const found = new Map<string, Tracked>();
     for (const id of new Set([...entries.keys(), ...leaf.answers.keys()])) {
+      yield;
       const [own, theirs] = [entries.get(id), leaf.answers.get(id)];
       let difference: Difference | undefined;
       if (own === undefined) {
@@ -156,7 +178,9 @@ export class PeerComparison {
         difference = explainDifference([self, own.answer], [peer, theirs]);
       if (difference === undefined) continue;
       // A host whose answer keeps changing may be caught in transit each round, so a change restarts the grace period.
-      const outcomes = own && theirs ? `${outcomeOf(own.answer)} ${outcomeOf(theirs)}` : difference.geoTag!;
+      const outcomes = textHash(
+        own && theirs ? `${outcomeOf(own.answer)} ${outcomeOf(theirs)}` : difference.geoTag!,
+      );
       const before = this.#leaves.get(path)?.get(id);
       const sinceMs = before?.outcomes === outcomes ? before.sinceMs : nowMs;
       const isLasting = before?.isLasting === true || nowMs - sinceMs >= graceMs(difference);

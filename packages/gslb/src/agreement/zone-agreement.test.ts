@@ -20,7 +20,7 @@ const from = (geoTag: string, inputs: Partial<HostAnswer> = {}): HostAnswer => (
 });
 
 /** The cluster eu, comparing with us through the encoded records. */
-function pair(hostCount = 0) {
+function pair(hostCount = 0, zoneCount = 1) {
   const [own, theirs] = [new AnswerTree(), new AnswerTree()];
   const hosts = Array.from({ length: hostCount }, (_, index) => `app-${index}.${zone}`);
   for (const host of hosts) own.set(host, from("eu"));
@@ -35,6 +35,7 @@ function pair(hostCount = 0) {
     geoTag: "eu",
     tree: own,
     lagMs: () => 0,
+    zoneCount: () => zoneCount,
     async fetch(geoTag, path) {
       const identity = servers.get(geoTag);
       if (identity === undefined) return undefined;
@@ -200,4 +201,25 @@ test("unrelated and malformed records are ignored", () => {
     '"from=%zz" "from=eu" "host=a"',
   ]);
   assert.deepEqual([node?.identity, node?.answers.get("a")?.from], [undefined, ["eu"]]);
+});
+
+test("a peer's hosts are compared only as far as they fit the zone's share of the memory", async () => {
+  const { own, theirs, rounds, found } = pair(0, 40);
+  const hosts = Array.from({ length: 3_000 }, (_, index) => `app-${index}.${zone}`);
+  for (const host of hosts) theirs.set(host, from("us"));
+  assert.equal((await rounds(22)).at(-1), 3);
+  assert.match(found().join(), /^NXDomain eu - [34]\d\d$/);
+  for (const host of hosts.slice(1)) theirs.set(host, undefined);
+  await rounds(7);
+  assert.deepEqual(found(), ["NXDomain eu - 1"]);
+  own.set(hosts[0]!, from("us"));
+  await rounds(1);
+  assert.deepEqual(found(), []);
+});
+
+test("repeated geo tags in a peer's answers do not make separate differences", async () => {
+  const { theirs, hosts, rounds, found } = pair(5);
+  hosts.forEach((host, index) => theirs.set(host, from("us", { drained: Array(index + 1).fill("eu") })));
+  await rounds(5);
+  assert.deepEqual(found(), ["DrainsDiffer eu eu 5"]);
 });

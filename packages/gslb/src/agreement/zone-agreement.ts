@@ -20,6 +20,8 @@ export interface ZoneAgreementOptions {
   readonly fetch: (geoTag: string, path: string) => Promise<Fetched>;
   /** How much longer than usual a difference may last because a peer's changes are only polled. */
   readonly lagMs: (peer: string, difference: Difference) => number;
+  /** How many zones share the memory for comparisons. */
+  readonly zoneCount: () => number;
 }
 
 interface Member {
@@ -38,6 +40,8 @@ const graceMs = 10_000;
 const missesMax = 3;
 /** How often a server without digests is queried: k8gb, an older version, or none at all under this cluster's name. */
 const idleRetryMs = 30_000;
+/** A comparison gets an equal part of the shared memory, and more for each local host, whose cost includes it. */
+const comparisonBytes = { shared: 12 * 2 ** 20, perHost: 1_000 };
 
 /** Compares this cluster's answers in one zone with each peer's, and checks that every server is the cluster it should be. */
 export class ZoneAgreement {
@@ -78,7 +82,7 @@ export class ZoneAgreement {
       const conflict = sighting && isLasting(sighting) ? this.#conflict(sighting, self) : undefined;
       if (conflict) summary.push({ ...conflict, peer, hosts: [], hostCount: this.#options.tree.size });
       const byDifference = new Map<string, HostDifference[]>();
-      for (const each of comparison.lasting) {
+      for (const each of comparison.lasting()) {
         const { host, difference } = each;
         if (host !== undefined) byHost.set(host, [...(byHost.get(host) ?? []), difference]);
         getOrInsert(byDifference, JSON.stringify(difference), (): HostDifference[] => []).push(each);
@@ -128,6 +132,13 @@ export class ZoneAgreement {
     else await member.comparison.compare(root.node, nowMs);
   }
 
+  #bytesPerComparison(): number {
+    const { tree, zoneCount } = this.#options;
+    // This cluster is a member too.
+    const comparisons = Math.max(1, (this.#members.size - 1) * zoneCount());
+    return comparisonBytes.shared / comparisons + comparisonBytes.perHost * tree.size;
+  }
+
   #member(peer: string): Member {
     const { clock, zone, geoTag: self, tree, fetch, lagMs } = this.#options;
     return getOrInsert(this.#members, peer, () => {
@@ -140,6 +151,7 @@ export class ZoneAgreement {
         fetch: (path) =>
           fetch(peer, path).then((found) => (typeof found === "object" ? found.node : undefined)),
         graceMs: (difference) => graceMs + lagMs(peer, difference),
+        bytesMax: () => this.#bytesPerComparison(),
       });
       return { comparison, isBusy: false, misses: 0, nextAtMs: -Infinity };
     });

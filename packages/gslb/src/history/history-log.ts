@@ -9,6 +9,7 @@ import {
   type StoredHistory,
   type StoredMove,
 } from "../state/stored-history.ts";
+import type { Steps } from "../tasks/steps.ts";
 import { groupBy } from "../text/group-by.ts";
 
 /** Something that happened to a host, or to a cluster as a whole. */
@@ -69,6 +70,14 @@ export class HistoryLog {
   entriesWith(cause: HistoryCause): readonly StoredEntry[] {
     const open = this.#open.filter(({ head }) => kinds[head.cause] === kinds[cause]);
     return bounded([...this.#closed, ...open.map(storedEntry)]).filter((entry) => entry.cause === cause);
+  }
+
+  /** Caches the stored form of one open entry per step. */
+  *compress(): Steps {
+    for (const entry of [...this.#open]) {
+      storedEntry(entry);
+      yield;
+    }
   }
 
   add({ move, note, ...change }: Change): void {

@@ -18,6 +18,7 @@ import {
   unpackHosts,
   type StoredHistory,
 } from "../state/stored-history.ts";
+import { BackgroundBatches } from "../tasks/background-batches.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { AddressOwners } from "./address-owners.ts";
 import { fleetFacts, factChanges, type FleetFact } from "./fleet-facts.ts";
@@ -45,7 +46,7 @@ interface Noted {
   readonly isDeleted: boolean;
 }
 
-/** The pause between rounds, and while a burst of answers needs the CPU. */
+/** The pause between rounds. */
 const pauseMs = 250;
 /** Hosts that are read in one event loop iteration. A failover takes several iterations, and waits for each batch. */
 const batchSize = 10;
@@ -118,6 +119,12 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
       ...this.#packedHosts,
       facts: [...this.#facts.keys()].sort(),
     };
+  }
+
+  /** Compresses the changed entries in time slices, so that `history` does not do it in one step. */
+  async compress(): Promise<void> {
+    const slices = new WorkSlices(this.#clock);
+    for (const _ of this.#log.compress()) await slices.pause();
   }
 
   /** Adds what is stored. The first call also records what has changed while this replica was not running. */
@@ -218,7 +225,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     readonly isLogged: boolean;
   }): Promise<void> {
     const { geoTag, gslbs, peerOnlyHosts } = this.#options;
-    let count = 0;
+    const batches = new BackgroundBatches(this.#clock, { size: batchSize, gslbs });
     const unread = this.#takeNoted();
     while (unread.length > 0) {
       const { key, at, plan, isDeleted } = unread.pop()!;
@@ -230,7 +237,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
         this.#missing.delete(seen.host);
         if (seen.decision !== undefined) this.owners.add(seen.decision);
         for (const change of this.#hosts.set(seen)) if (isLogged) this.#add(change, at);
-        if (++count % batchSize === 0) await this.#clock.sleep(gslbs.isInBurst ? pauseMs : 0, signal);
+        if (batches.add()) await batches.pause(signal);
       }
       for (const host of this.#hostsByKey.get(key) ?? []) if (!hosts.has(host)) this.#missing.set(host, at);
       if (hosts.size === 0) this.#hostsByKey.delete(key);

@@ -72,6 +72,7 @@ export class HistoryStore {
     const current = await absentIfNotFound(client.get<ConfigMap>(configMapType, ref, { signal }));
     // Compressing thousands of host names is one long step.
     await this.#runtime.clock.garbageCollection?.();
+    if (isDue()) await recorder.compress();
     const parsed = parseHistory(current);
     const stored = typeof parsed === "string" ? undefined : parsed;
     const version = current?.metadata.resourceVersion ?? "";

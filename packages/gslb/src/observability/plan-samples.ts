@@ -25,13 +25,14 @@ export function* healthyAddresses({ status }: GslbPlan): Samples {
 }
 
 export function* healthyLocalAddresses({ status }: GslbPlan, geoTag: string): Samples {
-  const answered = new Set<string>();
+  const local = status.loadBalancer?.exposedIps ?? [];
+  const unanswered = new Set(local);
   for (const addresses of Object.values(status.healthyRecords)) {
-    for (const address of addresses ?? []) answered.add(address);
+    if (unanswered.size === 0) break;
+    for (const address of addresses ?? []) unanswered.delete(address);
     yield;
   }
-  const local = status.loadBalancer?.exposedIps ?? [];
-  yield [[geoTag], local.filter((address) => answered.has(address)).length];
+  yield [[geoTag], local.filter((address) => !unanswered.has(address)).length];
 }
 
 /** Has samples only if the Gslb's strategy has this `metricName`. */
