@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- it only frames HTTP/2, over a connection from runtime.network
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { Duplex } from "node:stream";
-import type { TcpConnection } from "@meridian/runtime";
+import type { Clock, TcpConnection } from "@meridian/runtime";
 import type { ProbeResult } from "../decide/health/health-check-state.ts";
 import { responseBytesMax, userAgent, type HttpProbe } from "./http-exchange.ts";
 
@@ -9,14 +9,16 @@ import { responseBytesMax, userAgent, type HttpProbe } from "./http-exchange.ts"
 const prefixBytes = 5;
 /** A `HealthCheckResponse` whose field 1, `status`, is `SERVING`. */
 const serving = Buffer.of(0x08, 0x01);
+/** A longer response is decoded over several event loop iterations, because tiny frames and compressed headers are slow to decode. */
+const bytesPerStep = 1_024;
 
 /** Calls `grpc.health.v1.Health/Check` once. */
 export async function grpcExchange(
   connection: TcpConnection,
   { host, path, headers = [], grpcService = "" }: HttpProbe,
-  { hasTls }: { readonly hasTls: boolean },
+  { hasTls, clock }: { readonly hasTls: boolean; readonly clock: Pick<Clock, "sleep"> },
 ): Promise<ProbeResult> {
-  const socket = streamOf(connection);
+  const socket = streamOf(connection, clock);
   // The URL is not used, because the connection exists.
   const session = connect("http://localhost", {
     createConnection: () => socket,
@@ -65,7 +67,7 @@ function requestMessage(service: string): Buffer {
   return Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]);
 }
 
-function streamOf(connection: TcpConnection): Duplex {
+function streamOf(connection: TcpConnection, clock: Pick<Clock, "sleep">): Duplex {
   const stream = new Duplex({
     read: () => {},
     // oxlint-disable-next-line promise/no-callback-in-promise -- the stream wants a callback
@@ -75,7 +77,10 @@ function streamOf(connection: TcpConnection): Duplex {
     let bytes = 0;
     for await (const chunk of connection.received) {
       if ((bytes += chunk.length) > responseBytesMax) throw new Error("the response is too large");
-      stream.push(Buffer.from(chunk));
+      for (let at = 0; at < chunk.length && !stream.destroyed; at += bytesPerStep) {
+        if (bytes > bytesPerStep) await clock.sleep(0);
+        stream.push(Buffer.from(chunk.subarray(at, at + bytesPerStep)));
+      }
     }
     stream.push(null);
   };

@@ -1,11 +1,4 @@
-import {
-  messageOf,
-  systemCodeOf,
-  type Clock,
-  type Endpoint,
-  type Network,
-  type Runtime,
-} from "@meridian/runtime";
+import { messageOf, systemCodeOf, type Clock, type Endpoint, type Runtime } from "@meridian/runtime";
 import type { ProbeResult } from "../decide/health/health-check-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { grpcExchange } from "./grpc-exchange.ts";
@@ -43,7 +36,7 @@ export async function probe(
   using abort = new ChildAbort(signal);
   using timeout = stallAwareTimeout(clock, request.timeoutMs, () => abort.end(timedOut));
   try {
-    return await exchange(network, request, abort.signal);
+    return await exchange({ clock, network }, request, abort.signal);
   } catch (error) {
     signal.throwIfAborted();
     const code = systemCodeOf(error instanceof Error ? error.cause : undefined);
@@ -58,7 +51,7 @@ export async function probe(
 }
 
 async function exchange(
-  network: Network,
+  { clock, network }: Pick<Runtime, "clock" | "network">,
   { to, tls, http, proxyProtocol }: ProbeRequest,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
@@ -78,7 +71,7 @@ async function exchange(
   signal.addEventListener("abort", destroy);
   try {
     return await (isGrpc
-      ? grpcExchange(connection, http, { hasTls: tls !== undefined })
+      ? grpcExchange(connection, http, { hasTls: tls !== undefined, clock })
       : httpExchange(connection, http));
   } finally {
     signal.removeEventListener("abort", destroy);

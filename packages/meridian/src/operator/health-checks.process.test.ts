@@ -270,6 +270,8 @@ test("a gRPC probe passes only for SERVING", async () => {
       .toString();
     const status = { "": 1, "shop.Cart": 1, "shop.Stock": 2 }[message];
     response.setHeader("content-type", "application/grpc");
+    // This response is decoded in several steps.
+    if (message === "shop.Cart") response.setHeader("content-security-policy", "x".repeat(4_000));
     response.addTrailers({
       "grpc-status": request.url === "/grpc.health.v1.Health/Check" && status ? "0" : "5",
     });
