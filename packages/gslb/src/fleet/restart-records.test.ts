@@ -32,3 +32,10 @@ test("the label does not depend on the case of the geo tag", () => {
   assert.equal(keptLabel("EU", host), keptLabel("eu", host));
   assert.notEqual(keptLabel("eu", host), keptLabel("us", host));
 });
+
+test("the targets are kept without a report that would overflow the record set", () => {
+  const reportText = `"host=${host}"${' "address=192.0.2.1"'.repeat(3_500)}`;
+  assert.deepEqual(keptRecords({ targets: { A: ["192.0.2.1"], AAAA: [] }, reportText }), [
+    '"targets" "192.0.2.1"',
+  ]);
+});

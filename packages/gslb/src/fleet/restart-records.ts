@@ -14,6 +14,9 @@ export interface KeptAnswer {
 /** The label of the record that lists the restarting peers, for `liveName`. */
 export const restartingLabel = "restarting";
 
+/** A longer report might not fit in a record set with the targets. No version publishes one. */
+const reportLengthMax = 55_000;
+
 export function keptLabel(geoTag: string, host: string): string {
   const hash = createHash("sha256").update(`${canonicalName(geoTag)} ${host}`);
   return `kept-${hash.digest("hex").slice(0, 32)}`;
@@ -23,7 +26,7 @@ export function keptLabel(geoTag: string, host: string): string {
 export function keptRecords({ targets, reportText }: KeptAnswer): readonly string[] {
   const { A, AAAA } = limited(targets);
   const data = txtData(["targets", ...A, ...AAAA]);
-  return reportText === undefined ? [data] : [data, reportText];
+  return reportText === undefined || reportText.length > reportLengthMax ? [data] : [data, reportText];
 }
 
 /** The inverse of `keptRecords`, or `undefined` if the records hold no answer. */

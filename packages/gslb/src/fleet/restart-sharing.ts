@@ -1,3 +1,4 @@
+import { WorkSlices } from "@meridian/dns";
 import { forEachParallel, type Clock } from "@meridian/runtime";
 import type { PeerView } from "../decide/peer-view.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
@@ -9,6 +10,7 @@ import { liveName } from "../protocol/published-host.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { isReachedDirectly, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
+import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { keptLabel, keptRecords, parseKept, restartingLabel, type KeptAnswer } from "./restart-records.ts";
 
@@ -44,13 +46,13 @@ const parallelHosts = 64;
  * that missed the announcement, has started since, or has got a new Gslb.
  */
 export class RestartSharing {
-  readonly #clock: Pick<Clock, "sleep" | "monotonicMs">;
+  readonly #clock: Clock;
   readonly #options: RestartSharingOptions;
   /** By zone: the labels that are published for each restarting peer. */
   readonly #published = new Map<string, ReadonlyMap<string, readonly string[]>>();
   readonly #copying = new WeakMap<PeerSession, Copying>();
 
-  constructor(clock: Pick<Clock, "sleep" | "monotonicMs">, options: RestartSharingOptions) {
+  constructor(clock: Clock, options: RestartSharingOptions) {
     this.#clock = clock;
     this.#options = options;
   }
@@ -60,14 +62,15 @@ export class RestartSharing {
     for (;;) {
       for (const zone of servedZones.zones.map(canonicalName)) {
         const sessions = peers.sessions(zone);
-        this.#publish(zone, sessions);
+        await new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions));
         this.#follow(zone, sessions);
       }
       await this.#clock.sleep(tickMs, signal);
     }
   }
 
-  #publish(zone: string, sessions: readonly PeerSession[]): void {
+  /** A peer is listed only while all its answers are published, because a missing one is not queried again at once. */
+  *#publish(zone: string, sessions: readonly PeerSession[]): Steps {
     const { publisher } = this.#options;
     const isNeeded = sessions.length > 1 && sessions.some(({ isKeyed }) => !isKeyed);
     const restarting = sessions.filter(
@@ -75,24 +78,30 @@ export class RestartSharing {
     );
     const before = this.#published.get(zone) ?? new Map<string, readonly string[]>();
     if (before.size + restarting.length === 0) return;
-    const list = restarting.map(({ geoTag }) => listed(geoTag));
-    if (!publisher.setLive(zone, restartingLabel, list)) return;
-    const now = new Map(restarting.map((each) => [each.geoTag, before.get(each.geoTag) ?? this.#keep(each)]));
-    for (const [geoTag, labels] of before)
-      if (!now.has(geoTag)) for (const label of labels) publisher.setLive(zone, label, []);
+    const now = new Map<string, readonly string[]>();
+    for (const each of restarting) now.set(each.geoTag, before.get(each.geoTag) ?? (yield* this.#keep(each)));
+    if (!publisher.setLive(zone, restartingLabel, [...now.keys()].map(listed))) return;
     this.#published.set(zone, now);
+    for (const [geoTag, labels] of before)
+      for (const label of now.has(geoTag) ? [] : labels) {
+        publisher.setLive(zone, label, []);
+        yield;
+      }
   }
 
-  /** Publishes the peer's last answers, and returns their labels. */
-  #keep({ zone, geoTag }: PeerSession): readonly string[] {
+  /** Publishes the peer's last answers, and returns their labels. It stops if the zone is not served. */
+  *#keep({ zone, geoTag }: PeerSession): Steps<readonly string[]> {
     const { views, publisher } = this.#options;
-    return views.hosts(zone).flatMap((host) => {
+    const labels: string[] = [];
+    for (const host of views.hosts(zone)) {
       const answer = answerIn(views.of(host), geoTag);
-      if (answer === undefined) return [];
+      if (answer === undefined) continue;
       const label = keptLabel(geoTag, host);
-      publisher.setLive(zone, label, keptRecords(answer));
-      return [label];
-    });
+      if (!publisher.setLive(zone, label, keptRecords(answer))) break;
+      labels.push(label);
+      yield;
+    }
+    return labels;
   }
 
   #follow(zone: string, sessions: readonly PeerSession[]): void {
