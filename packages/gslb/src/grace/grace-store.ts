@@ -130,7 +130,11 @@ export class GraceStore {
     const records = [...(this.#keys.get(name) ?? [])].sort().map((key) => gslbs.records.get(key)!);
     const bytesOf = (record: GraceRecord): number =>
       getOrInsert(this.#sizes, record, () => utf8Length(JSON.stringify(record)) + 1);
-    const { kept, omitted } = fitEntries(records, bytesOf, graceShardBytesMax);
+    const { kept, omitted } = fitEntries(records, {
+      bytesOf,
+      bytesMax: graceShardBytesMax,
+      namespaceOf: ({ namespace }) => namespace,
+    });
     for (const record of omitted) {
       const gslb = this.#refused.has(record) ? undefined : gslbs.lister.get(objectKey(record));
       const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs`;

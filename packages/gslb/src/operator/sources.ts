@@ -36,6 +36,7 @@ import { failbackLabel } from "../reports/failback-object.ts";
 import { PeerClocks, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import { PeerReports } from "../reports/peer-reports.ts";
 import { HostStates } from "../standing/host-states.ts";
+import { RetainedAddresses } from "../standing/retained-addresses.ts";
 import { StandingStore } from "../standing/standing-store.ts";
 import { StandingTracker } from "../standing/standing-tracker.ts";
 import { leaseCandidate } from "../state/leader-lease.ts";
@@ -196,7 +197,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const clocks = new PeerClocks(runtime.clock, { geoTag, peers, query });
   const reports = new PeerReports(runtime.clock, { peers, clocks, query, tasks });
   const standingStore = new StandingStore(runtime, { client, namespace, leadership });
-  const hostStates = new HostStates(runtime.clock, standingStore);
+  const retained = networkBudgets && new RetainedAddresses(runtime.log, networkBudgets["peer-addresses"]);
+  const hostStates = new HostStates(runtime.clock, standingStore, retained);
   const parentResponds = async (zone: string, signal: AbortSignal): Promise<boolean> => {
     const lookup = { dnsClient, edgeServers: servers(), deadlineMs, signal };
     return (await lookUpDelegation(servedZones.pair(zone)!, lookup)).state === "known";

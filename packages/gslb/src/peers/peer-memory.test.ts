@@ -142,3 +142,18 @@ for (const dies of [true, false])
       [true, undefined, dies ? "unreachable 192.0.2.1" : "fresh 192.0.2.2"],
     );
   });
+
+test("a cluster report that is larger than a DNS message is refused, although it fits the memory", () => {
+  const view = new TransferredView(zoneName);
+  const account = new PeerMemory(64 * mebibyte).open("us", () => view);
+  const problemWith = (drains: number) => {
+    const data = Array.from({ length: drains }, (_, index) => `"drain=us" "until=${index}"`);
+    const report = { name: metadataName("cluster", zoneName), type: "TXT", ttl: 0, data };
+    return account.problemWith(finish(view.prepare(whole([report])))!.size);
+  };
+  assert.equal(problemWith(2_000), undefined);
+  assert.equal(
+    problemWith(5_000),
+    "one of its TXT record sets exceeds the fixed limit of 100,000 characters",
+  );
+});

@@ -1,5 +1,6 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
 import type { BudgetReading } from "../resources/budget-reading.ts";
+import { counted } from "../text/phrases.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
 
@@ -38,6 +39,8 @@ const uncheckedShare = 1 / 64;
 const concurrentFactor = 3;
 /** A smaller transfer, of up to about 300 hosts, does not wait for the large ones. */
 const largeTransferBytes = 2 ** 20;
+/** No version publishes this much, because a record set is limited to 65,000 bytes in wire format. */
+const metadataLengthMax = 100_000;
 
 /** Limits the memory that each peer's views take over all zones, including what is built for the hosts in them. */
 export class PeerMemory {
@@ -62,7 +65,8 @@ export class PeerMemory {
     this.#accounts.add(account);
     return {
       receive: () => this.#receive(account),
-      problemWith: (size) => this.#peerProblem(account, size.bytes) ?? this.#fleetProblem(account, size),
+      problemWith: (size) =>
+        this.#peerProblem(account, size.bytes) ?? metadataProblem(size) ?? this.#fleetProblem(account, size),
       [Symbol.dispose]: () => void this.#accounts.delete(account),
     };
   }
@@ -124,6 +128,12 @@ export class PeerMemory {
       if (each !== account && each.geoTag === account.geoTag) sum += each.view().bytes;
     return sum;
   }
+}
+
+function metadataProblem({ metadataLength = 0 }: ViewSize): string | undefined {
+  return metadataLength > metadataLengthMax
+    ? `one of its TXT record sets exceeds the fixed limit of ${counted(metadataLengthMax, "character")}`
+    : undefined;
 }
 
 function exceeds(sizes: readonly ViewSize[], limitBytes: number): boolean {

@@ -153,11 +153,10 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     const hosts = [...shard.hosts.keys()]
       .sort()
       .map((host) => [host, Object.fromEntries(shard.hosts.get(host)!)] as const);
-    const { kept, omitted } = fitEntries(
-      hosts,
-      (entry) => utf8Length(JSON.stringify(entry)),
-      entriesBytesMax,
-    );
+    const { kept, omitted } = fitEntries(hosts, {
+      bytesOf: (entry) => utf8Length(JSON.stringify(entry)),
+      bytesMax: entriesBytesMax,
+    });
     if (omitted.length > 0 && shard.isFull !== true)
       this.#runtime.log.warn(
         "a ConfigMap has reached 1 MiB, so a restart would lose a peer's targets for the largest hosts; give those hosts fewer addresses at the peer",

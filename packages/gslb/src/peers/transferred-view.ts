@@ -29,6 +29,8 @@ export interface ViewChange {
 /** The estimated memory of a view, and the hosts that it declares. */
 export interface ViewSize {
   readonly bytes: number;
+  /** The characters in the largest record set of metadata, which is parsed in one step. */
+  readonly metadataLength?: number;
   hosts(): Iterable<string>;
 }
 
@@ -158,9 +160,17 @@ export class TransferredView {
     const metadata = this.#metadataAfter(transfer);
     const addedReports = this.#reportsIn(added);
     for (const [, text] of addedReports) bytes.reports += textBytes(text);
-    for (const data of metadata.values()) for (const text of data) bytes.metadata += textBytes(text);
+    let metadataLength = 0;
+    for (const data of metadata.values()) {
+      for (const text of data) bytes.metadata += textBytes(text);
+      metadataLength = Math.max(
+        metadataLength,
+        data.reduce((sum, text) => sum + text.length, 0),
+      );
+    }
     const size: ViewSize = {
       bytes: bytes.hosts + bytes.reports + bytes.metadata,
+      metadataLength,
       hosts: () =>
         [...new Map([...(kept ?? []), ...finished])].flatMap(([host, records]) => (records ? host : [])),
     };
@@ -226,7 +236,10 @@ export class TransferredView {
       }
     };
     if (transfer.kind === "changes")
-      update(transfer.removed, (known, data) => known.filter((text) => !data.includes(text)));
+      update(transfer.removed, (known, data) => {
+        const removed = new Set(data);
+        return known.filter((text) => !removed.has(text));
+      });
     update(transfer.kind === "whole" ? transfer.sets : transfer.added, (known, data) => [...known, ...data]);
     return metadata;
   }

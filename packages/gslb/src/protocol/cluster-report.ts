@@ -73,6 +73,8 @@ export interface LegacyOutage {
 
 /** Limits the drains that a cluster stores, and separately those that it repeats, so that a report fits one DNS message. */
 export const drainBytesMax = 24_000;
+/** The failback requests' share of a report. */
+export const requestBytesMax = 8_000;
 /** A record's compressed owner name, type, class, TTL and length. */
 const recordOverheadBytes = 12;
 const version = "v=1";
@@ -94,6 +96,11 @@ export function reportRecords({ drains, legacyOutages, standing }: ClusterReport
 /** An upper bound on the size of a drain in a report. */
 export function drainBytes(drain: ReportedDrain): number {
   return drainRecord(drain).length + recordOverheadBytes;
+}
+
+/** About the size of a failback request in a report. */
+export function requestBytes({ hosts = [] }: Pick<FailbackRequest, "hosts">): number {
+  return hosts.reduce((sum, host) => sum + host.length + 8, 40);
 }
 
 /** The inverse of `reportRecords`. Skips unknown and malformed records. `undefined` if the version is missing. */
@@ -132,13 +139,15 @@ function parseStanding(all: readonly (readonly string[])[]): ReportedStanding | 
     const id = numberOf(parts, "id");
     return isGeoTag(geoTag) && id !== undefined ? [{ geoTag, id }] : [];
   });
-  const requests = all.flatMap((parts) => {
+  const listed = all.flatMap((parts) => {
     const [id = ""] = valuesOf(parts, "failback");
     const hosts = valuesOf(parts, "host").map(canonicalName);
     return /^[0-9a-f]{16}$/.test(id)
       ? [{ id, ...(hosts.length > 0 && { hosts }), ...(parts.includes("old") && { isOld: true }) }]
       : [];
   });
+  let bytes = 0;
+  const requests = listed.filter((request) => (bytes += requestBytes(request)) <= requestBytesMax);
   const flapping = omitUndefined({ flappingUntil: timeOf(head, "flapping") || undefined });
   return { outages: all.flatMap(parseOutageRecord), acknowledgements, requests, ...flapping };
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { parseTime, type ConfigMap } from "@meridian/kube";
-import type { FailbackRequest } from "../protocol/cluster-report.ts";
+import { requestBytes, requestBytesMax, type FailbackRequest } from "../protocol/cluster-report.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { distinctHosts, hasRequestLabel, oldestFirst, readFields, readHosts } from "./request-fields.ts";
 
@@ -24,8 +24,6 @@ export type LocalFailback = { readonly object: ConfigMap } & (
 
 const lifetimeMs = 24 * 3_600_000;
 const recentMs = 600_000;
-/** The requests' share of the cluster report, which must fit one DNS message. */
-const bytesMax = 8000;
 
 /** Builds a request's ConfigMap. The API server completes its name, because each request is a new object. */
 export function failbackConfigMap({ hosts, reason }: FailbackSpec, namespace: string): ConfigMap {
@@ -49,12 +47,12 @@ export function localFailbacks(objects: readonly ConfigMap[], now: number): read
   return sorted.map((object) => {
     const local = evaluate(object, now);
     if (local.state !== "active") return local;
-    const size = (local.request.hosts ?? []).reduce((sum, host) => sum + host.length + 8, 40);
-    if (bytes + size > bytesMax) {
+    const size = requestBytes(local.request);
+    if (bytes + size > requestBytesMax) {
       const problem =
-        size > bytesMax
-          ? `data.hosts needs ${size} bytes (the limit is ${bytesMax}); list fewer hosts, or remove the field to fail back all hosts`
-          : `newer requests fill the limit of ${bytesMax} bytes; delete this one, and create it again if its hosts are still waiting`;
+        size > requestBytesMax
+          ? `data.hosts needs ${size} bytes (the limit is ${requestBytesMax}); list fewer hosts, or remove the field to fail back all hosts`
+          : `newer requests fill the limit of ${requestBytesMax} bytes; delete this one, and create it again if its hosts are still waiting`;
       return { object, state: "refused", problem };
     }
     bytes += size;

@@ -43,6 +43,11 @@ export class AddressLimit {
     return this.#value;
   }
 
+  /** The limit for all record sets together. */
+  get addressesMax(): number {
+    return this.#options.cacheBytes() / cacheBytesPerAddress;
+  }
+
   get reading(): BudgetReading {
     const { source, cacheBytes } = this.#options;
     const kept = this.#totals.find(({ limit }) => limit === this.#value)?.addresses ?? 0;
@@ -68,8 +73,8 @@ export class AddressLimit {
   /** Chooses the limit for the current counts. @returns whether it has changed */
   update(): boolean {
     const { clock, log } = this.#runtime;
-    const { source, cacheBytes } = this.#options;
-    const addressesMax = cacheBytes() / cacheBytesPerAddress;
+    const { source } = this.#options;
+    const { addressesMax } = this;
     const fitting =
       this.#totals.find(({ addresses }) => addresses <= addressesMax)?.limit ?? includedAddresses;
     if (fitting > this.#value) {

@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HostState } from "../decide/traffic/standing.ts";
 import { HostStates } from "./host-states.ts";
+import { RetainedAddresses } from "./retained-addresses.ts";
 
 const state: HostState = { own: { phase: "steady" }, event: 0 };
 
-function open(stored = new Map<string, unknown>()): HostStates {
+function open(stored = new Map<string, unknown>(), retained?: RetainedAddresses): HostStates {
   return new HostStates(
     { now: () => 10_000 },
     {
@@ -14,6 +15,7 @@ function open(stored = new Map<string, unknown>()): HostStates {
       names: () => [...stored.keys()],
       isOverruled: () => false,
     },
+    retained,
   );
 }
 
@@ -39,4 +41,20 @@ test("after a restart, the hosts that were deleted first are dropped first", () 
     stored.set(`h${deletedAt}`, { ...state, deletedAt });
   open(stored).releaseUnused(() => false);
   assert.deepEqual([stored.size, stored.has("h0")], [2_000, false]);
+});
+
+test("a k8gb peer's last addresses are retained only up to the limit, and a deleted host frees its part", () => {
+  const warnings: string[] = [];
+  const states = open(
+    new Map(),
+    new RetainedAddresses({ warn: (text) => warnings.push(text) }, { addressesMax: 200 }),
+  );
+  const addresses = { A: Array.from({ length: 100 }, (_, index) => `192.0.2.${index}`), AAAA: [] };
+  const retain = (host: string) => {
+    states.set(host, { state: { ...state, peers: { us: { isObserved: true, addresses } } } }, undefined);
+    return states.get(host)?.peers?.["us"]?.addresses?.A.length;
+  };
+  assert.deepEqual(["a", "b", "c", "a", "d"].map(retain), [100, 100, 4, 100, 4]);
+  states.release("b");
+  assert.deepEqual([retain("c"), warnings.length], [100, 1]);
 });

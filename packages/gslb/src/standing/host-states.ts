@@ -6,6 +6,7 @@ import { whileDeleted, type HostState } from "../decide/traffic/standing.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { hostReportText } from "../protocol/host-report.ts";
+import type { RetainedAddresses } from "./retained-addresses.ts";
 import type { StandingStore } from "./standing-store.ts";
 
 /** A Gslb that is applied again within this time continues its failback delay. */
@@ -22,6 +23,7 @@ interface HostStatesEvents {
 export class HostStates extends EventEmitter<HostStatesEvents> {
   readonly #clock: Pick<Clock, "now">;
   readonly #store: Pick<StandingStore, "get" | "set" | "names" | "isOverruled">;
+  readonly #retained: RetainedAddresses | undefined;
   readonly #reports = new Map<string, string>();
   /** The failback delay in seconds of each served host that has one. */
   readonly #delays = new Map<string, number>();
@@ -32,10 +34,12 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
   constructor(
     clock: Pick<Clock, "now">,
     store: Pick<StandingStore, "get" | "set" | "names" | "isOverruled">,
+    retained?: RetainedAddresses,
   ) {
     super();
     this.#clock = clock;
     this.#store = store;
+    this.#retained = retained;
   }
 
   /** The report of each host that has one. */
@@ -66,7 +70,7 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
 
   #set(name: string, { state, reportText }: HostStanding, policy: PublishedPolicy | undefined): void {
     const stored = state && { ...state, isOverruled: undefined };
-    this.#store.set("host", name, stored);
+    this.#store.set("host", name, this.#retained?.admit(name, stored) ?? stored);
     this.#setDelay(name, delaySecondsOf(policy));
     if (reportText === this.#reports.get(name)) return;
     if (reportText === undefined) this.#reports.delete(name);

@@ -129,7 +129,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const shard = this.#shard(shardName(key));
     const { unsavedSinceMs } = shard;
     setEntry(shard, key, text);
-    if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+    // Otherwise the keys of deleted hosts would accumulate while writes fail.
+    if (text === undefined && !shard.stored.has(key)) unsavedSinceMs.delete(key);
+    else if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
     this.#writer.enqueue(shardName(key));
   }
 
@@ -285,7 +287,7 @@ function omittedKeys({ entries }: Shard): readonly string[] {
   for (const key of entries.keys())
     if (key.startsWith("host/")) hosts.push(key);
     else freeBytes -= bytesOf(key);
-  return fitEntries(hosts.sort(), bytesOf, freeBytes).omitted;
+  return fitEntries(hosts.sort(), { bytesOf, bytesMax: freeBytes }).omitted;
 }
 
 /** A host that a full ConfigMap lacks has not necessarily been deleted, so each replica keeps its own entry. */

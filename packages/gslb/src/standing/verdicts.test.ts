@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FailbackRequest } from "../protocol/cluster-report.ts";
+import { parseReport, reportRecords, type FailbackRequest } from "../protocol/cluster-report.ts";
 import { after, changed, modelFleet, type ModelCluster, type ModelFleet } from "../testdata/model-fleet.ts";
+import { initialStanding, nextStanding, type Evidence } from "./verdicts.ts";
 
 type Step = readonly [geoTag: string, change: Partial<ModelCluster>, seconds: number];
 
@@ -80,3 +81,40 @@ const cases: readonly (readonly [
 
 for (const [title, order, steps, answer] of cases)
   test(title, () => assert.equal(answersAfter(order, steps), answer));
+
+const idOf = (number: number) => number.toString(16).padStart(16, "0");
+
+/** One peer for each list of requests, which passes through the wire format. */
+function evidenceOf(lists: readonly (readonly FailbackRequest[])[]): Evidence {
+  const peers = lists.map((requests, index) => {
+    const standing = { outages: [], acknowledgements: [], requests };
+    return {
+      geoTag: `p${index}`,
+      report: parseReport(reportRecords({ drains: [], legacyOutages: [], standing })),
+    };
+  });
+  return { self: "eu", now: 0, driftMs: 0, outages: {}, requests: [], peers } as unknown as Evidence;
+}
+
+test("a peer that keeps making large requests does not fill the stored standing", () => {
+  const hosts = Array.from({ length: 250 }, (_, index) => `h${index}.cloud.example.com`);
+  let standing = initialStanding;
+  for (let id = 1; id <= 30; id++) standing = nextStanding(standing, evidenceOf([[{ id: idOf(id), hosts }]]));
+  assert.deepEqual(
+    standing.events.map(({ number }) => number),
+    [23, 24, 25, 26, 27, 28, 29, 30],
+  );
+  assert.equal(
+    nextStanding(standing, evidenceOf([[{ id: idOf(31), hosts: [...hosts, ...hosts] }]])),
+    standing,
+  );
+});
+
+test("published requests apply once, however many there are", () => {
+  const requestsOf = (peer: number) =>
+    Array.from({ length: 200 }, (_, at) => ({ id: idOf(200 * peer + at) }));
+  const evidence = evidenceOf(Array.from({ length: 13 }, (_, peer) => requestsOf(peer)));
+  const standing = nextStanding(initialStanding, evidence);
+  assert.equal(Object.keys(standing.requests).length, 2_600);
+  assert.equal(nextStanding(standing, evidence), standing);
+});

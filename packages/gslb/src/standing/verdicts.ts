@@ -1,7 +1,13 @@
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import { isSameTag } from "../names/geo-tag.ts";
 import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
-import type { ClusterReport, FailbackRequest, ReportedOutage } from "../protocol/cluster-report.ts";
+import {
+  requestBytes,
+  requestBytesMax,
+  type ClusterReport,
+  type FailbackRequest,
+  type ReportedOutage,
+} from "../protocol/cluster-report.ts";
 import { idTolerance, isSignificant, type FleetObservation, type Outage, type Outages } from "./outages.ts";
 
 /** What this cluster has concluded from its peers' reports. It applies to all hosts of a zone. */
@@ -133,10 +139,10 @@ function outageIn(
   return isOngoing ? { ...reported, id: (last?.id ?? 0) + idTolerance + 1 } : undefined;
 }
 
-/** More than a cluster publishes. */
-const requestsPerReportMax = 400;
-/** Limits both the IDs of applied requests and the events, which a faulty peer could keep adding. */
+/** Limits the IDs of requests that are no longer published, and separately the events. A faulty peer could keep adding both. */
 const rememberedMax = 2_000;
+/** Limits the hosts in events, so that they leave room in their ConfigMap. */
+const eventBytesMax = 8 * requestBytesMax;
 
 /** @param outage the latest outage of the cluster that stores the requests */
 function withRequests(
@@ -145,14 +151,14 @@ function withRequests(
     requests,
     outage,
   }: { readonly requests: readonly FailbackRequest[]; readonly outage: Outage | undefined },
-  { now, driftMs }: Evidence,
+  evidence: Evidence,
 ): ClusterStanding {
+  const { now, driftMs } = evidence;
   const hasJustReturned = outage?.isReportable === true && (outage.end ?? now) > now - 1_000;
   const knownUntil = hasJustReturned ? outage.since + driftMs : undefined;
-  const unknown = requests.slice(0, requestsPerReportMax).filter(({ id }) => !(id in before.requests));
+  const unknown = requests.filter(({ id }) => !(id in before.requests));
   if (unknown.length === 0) return before;
-  const remembered = Object.entries(before.requests).filter(([, at]) => at > now - requestLifetimeMs);
-  const applied = Object.fromEntries(remembered.slice(-rememberedMax));
+  const applied = rememberedRequests(before, evidence);
   let standing: ClusterStanding = { ...before, requests: applied };
   for (const { id, hosts, isOld = false } of unknown) {
     if (id in applied) continue;
@@ -161,7 +167,26 @@ function withRequests(
     if (isOld && !hasJustReturned) continue;
     standing = withEvent(standing, (number) => ({ kind: "failback", number, hosts, knownUntil }), now);
   }
-  return standing;
+  let bytes = 0;
+  const fits = (event: ClusterEvent): boolean =>
+    event.kind !== "failback" || (bytes += requestBytes(event)) <= eventBytesMax;
+  return { ...standing, events: standing.events.toReversed().filter(fits).reverse() };
+}
+
+/** A request that is still published is never forgotten, or it would be applied again. */
+function rememberedRequests(
+  standing: ClusterStanding,
+  { requests, peers, now }: Evidence,
+): Record<string, number> {
+  const ofPeers = peers.flatMap(({ report }) => report?.standing?.requests ?? []);
+  const published = new Set([...requests, ...ofPeers].map(({ id }) => id));
+  const all = Object.entries(standing.requests);
+  return Object.fromEntries(
+    all.filter(
+      ([id, at], index) =>
+        published.has(id) || (index >= all.length - rememberedMax && at > now - requestLifetimeMs),
+    ),
+  );
 }
 
 function withEvent(
