@@ -106,7 +106,7 @@ export class PeerComparison {
     }
   }
 
-  /** A round that runs during the iteration does not change it. */
+  /** Iterates over a snapshot of the leaves. */
   *#tracked(): IterableIterator<Tracked> {
     for (const leaf of [...this.#leaves.values()]) yield* leaf.values();
   }
@@ -123,10 +123,14 @@ export class PeerComparison {
     const isCurrent = (path: string): boolean => this.#nodes.get(path)!.digest === digests.get(path);
     let freeBytes = this.#options.bytesMax();
     for (const { bytes } of this.#nodes.values()) freeBytes -= bytes;
-    const unseen = [...digests.keys()].filter(
-      (path) => freeBytes > 0 && !nodes.has(path) && !this.#nodes.has(path),
+    const hasRoom = (path: string): boolean => freeBytes > 0 || path.length < leafDepth;
+    const unseen = [...digests.keys()].filter((path) => !nodes.has(path) && !this.#nodes.has(path));
+    // The differences in a leaf that is not compared may have ended.
+    for (const path of unseen) if (!hasRoom(path)) this.#leaves.delete(path);
+    const outdated = [...unseen.filter(hasRoom), ...cached.filter((path) => !isCurrent(path))].slice(
+      0,
+      fetchesMax,
     );
-    const outdated = [...unseen, ...cached.filter((path) => !isCurrent(path))].slice(0, fetchesMax);
     const current = cached.filter(isCurrent);
     for (const path of current) nodes.set(path, this.#nodes.get(path)!);
     const slices = new WorkSlices(backgroundClock(this.#options.clock));
@@ -137,12 +141,11 @@ export class PeerComparison {
       await paused;
       const node = await this.#options.fetch(path);
       if (node === undefined) return;
-      const bytes = digestNodeBytes(node);
-      const addedBytes = bytes - (this.#nodes.get(path)?.bytes ?? 0);
+      const [bytes, bytesBefore] = [digestNodeBytes(node), this.#nodes.get(path)?.bytes ?? 0];
+      freeBytes += bytesBefore;
       this.#nodes.delete(path);
-      if (path.length === leafDepth && freeBytes <= 0 && addedBytes > 0)
-        return void this.#leaves.delete(path);
-      freeBytes -= addedBytes;
+      if (bytes > bytesBefore && !hasRoom(path)) return void this.#leaves.delete(path);
+      freeBytes -= bytes;
       // Another replica may have answered, with a digest that its parent does not list. The node is then fetched again.
       this.#nodes.set(path, { ...node, bytes });
       nodes.set(path, node);

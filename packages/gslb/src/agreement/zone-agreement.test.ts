@@ -223,3 +223,13 @@ test("repeated geo tags in a peer's answers do not make separate differences", a
   await rounds(5);
   assert.deepEqual(found(), ["DrainsDiffer eu eu 5"]);
 });
+
+test("a comparison that has no room left does not keep reporting hosts that the peer has gained", async () => {
+  const { theirs, hosts, rounds, found } = pair(20, 100);
+  for (const host of hosts) theirs.set(host, undefined);
+  await rounds(5);
+  assert.deepEqual(found(), ["NXDomain us - 20"]);
+  for (let index = 0; index < 3_000; index++) theirs.set(`app-${index}.${zone}`, from("eu"));
+  await rounds(8);
+  assert.match(found().join(), /^NXDomain eu - \d+$/);
+});

@@ -40,7 +40,7 @@ const graceMs = 10_000;
 const missesMax = 3;
 /** How often a server without digests is queried: k8gb, an older version, or none at all under this cluster's name. */
 const idleRetryMs = 30_000;
-/** A comparison gets an equal part of the shared memory, and more for each local host, whose cost includes it. */
+/** Comparisons share 12 MiB equally. Each also gets 1 kB per local host, from the budget for that host. */
 const comparisonBytes = { shared: 12 * 2 ** 20, perHost: 1_000 };
 
 /** Compares this cluster's answers in one zone with each peer's, and checks that every server is the cluster it should be. */

@@ -57,16 +57,21 @@ export class RestartSharing {
     this.#options = options;
   }
 
+  /** Publishing a large zone takes a while, and must not delay the confirmations of other restarts. */
   async run(signal: AbortSignal): Promise<void> {
     const { servedZones, peers } = this.#options;
-    for (;;) {
-      for (const zone of servedZones.zones.map(canonicalName)) {
-        const sessions = peers.sessions(zone);
-        await new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions));
-        this.#follow(zone, sessions);
+    const repeat = async (
+      task: (zone: string, sessions: readonly PeerSession[]) => unknown,
+    ): Promise<void> => {
+      for (;;) {
+        for (const zone of servedZones.zones.map(canonicalName)) await task(zone, peers.sessions(zone));
+        await this.#clock.sleep(tickMs, signal);
       }
-      await this.#clock.sleep(tickMs, signal);
-    }
+    };
+    await Promise.all([
+      repeat((zone, sessions) => new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions))),
+      repeat((zone, sessions) => this.#follow(zone, sessions)),
+    ]);
   }
 
   /** A peer is listed only while all its answers are published, because a missing one is not queried again at once. */
@@ -94,12 +99,12 @@ export class RestartSharing {
     const { views, publisher } = this.#options;
     const labels: string[] = [];
     for (const host of views.hosts(zone)) {
+      yield;
       const answer = answerIn(views.of(host), geoTag);
       if (answer === undefined) continue;
       const label = keptLabel(geoTag, host);
       if (!publisher.setLive(zone, label, keptRecords(answer))) break;
       labels.push(label);
-      yield;
     }
     return labels;
   }

@@ -137,7 +137,7 @@ export class GraceStore {
     });
     for (const record of omitted) {
       const gslb = this.#refused.has(record) ? undefined : gslbs.lister.get(objectKey(record));
-      const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs`;
+      const message = `the ConfigMap ${name} is full, so the deletion grace period of this Gslb would not survive a restart; split its hosts across several Gslbs, or give fewer Gslbs in this namespace a grace period`;
       if (gslb !== undefined) events.record(gslb, { type: "Warning", reason: "GraceNotStored", message });
       this.#refused.add(record);
     }

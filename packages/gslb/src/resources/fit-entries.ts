@@ -10,7 +10,7 @@ interface FitOptions<T> {
   readonly namespaceOf?: (entry: T) => string;
 }
 
-/** Chooses the entries to store in a shared ConfigMap. The smallest go first, so that a large one cannot displace others. */
+/** Chooses the entries to store in a shared ConfigMap. Each namespace's smallest go first, so that a large one cannot displace others. */
 export function fitEntries<T>(
   entries: readonly T[],
   { bytesOf, bytesMax, namespaceOf = () => "" }: FitOptions<T>,

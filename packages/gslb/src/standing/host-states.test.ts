@@ -58,3 +58,18 @@ test("a k8gb peer's last addresses are retained only up to the limit, and a dele
   states.release("b");
   assert.deepEqual([retain("c"), warnings.length], [100, 1]);
 });
+
+test("a replica retains the addresses that the leader does, whatever room it has itself", () => {
+  const withAddresses = (length: number): HostState => {
+    const addresses = { A: Array.from({ length }, (_, index) => `192.0.2.${index}`), AAAA: [] };
+    return { ...state, peers: { us: { isObserved: true, addresses } } };
+  };
+  for (const addressesMax of [0, 1_000])
+    for (const ofLeader of [withAddresses(4), withAddresses(100)]) {
+      const retained = new RetainedAddresses({ warn() {} }, { addressesMax });
+      assert.deepEqual(
+        retained.admit("a", withAddresses(100), () => ({ ...ofLeader, isOverruled: true })),
+        ofLeader,
+      );
+    }
+});

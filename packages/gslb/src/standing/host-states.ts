@@ -70,7 +70,7 @@ export class HostStates extends EventEmitter<HostStatesEvents> {
 
   #set(name: string, { state, reportText }: HostStanding, policy: PublishedPolicy | undefined): void {
     const stored = state && { ...state, isOverruled: undefined };
-    this.#store.set("host", name, this.#retained?.admit(name, stored) ?? stored);
+    this.#store.set("host", name, this.#retained?.admit(name, stored, () => this.get(name)) ?? stored);
     this.#setDelay(name, delaySecondsOf(policy));
     if (reportText === this.#reports.get(name)) return;
     if (reportText === undefined) this.#reports.delete(name);

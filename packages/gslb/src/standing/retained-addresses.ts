@@ -10,7 +10,7 @@ import { includedAddresses } from "../resources/record-cost.ts";
 export class RetainedAddresses {
   readonly #log: Pick<Logger, "warn">;
   readonly #limit: Pick<AddressLimit, "addressesMax">;
-  /** By host: the addresses beyond those that its cost includes. */
+  /** By host: the number of addresses beyond four per peer and family. */
   readonly #counts = new Map<string, number>();
   #total = 0;
   #hasWarned = false;
@@ -20,27 +20,43 @@ export class RetainedAddresses {
     this.#limit = limit;
   }
 
-  /** Counts a host's state in place of its last one. @returns the state, with fewer addresses if they do not fit */
-  admit(host: string, state: HostState | undefined): HostState | undefined {
+  /**
+   * Counts a host's state in place of its last one.
+   *
+   * @param stored keeps its room if the limit falls. It also tells another replica what the leader has admitted.
+   * @returns the state, with fewer addresses if they do not fit
+   */
+  admit(
+    host: string,
+    state: HostState | undefined,
+    stored: () => HostState | undefined,
+  ): HostState | undefined {
     this.#total -= this.#counts.get(host) ?? 0;
     this.#counts.delete(host);
     if (state?.peers === undefined) return state;
-    const count = Object.values(state.peers).reduce((sum, peer) => sum + extraAddresses(peer), 0);
+    const count = countIn(state);
     if (count === 0) return state;
-    if (this.#total + count <= this.#limit.addressesMax) {
+    const before = stored();
+    const isTruncatedByLeader = before?.isOverruled === true && countIn(before) === 0;
+    const fits = count <= Math.max(countIn(before), this.#limit.addressesMax - this.#total);
+    if (fits && !isTruncatedByLeader) {
       this.#counts.set(host, count);
       this.#total += count;
       return state;
     }
-    if (!this.#hasWarned)
+    if (!fits && !this.#hasWarned)
       this.#log.warn(
         `the last healthy addresses of peers exceed the memory budget, so further hosts retain only some; ${addressLimitRemedy}`,
         { host, keptPerSet: includedAddresses },
       );
-    this.#hasWarned = true;
+    this.#hasWarned ||= !fits;
     const peers = Object.entries(state.peers).map(([geoTag, peer]) => [geoTag, truncated(peer)] as const);
     return { ...state, peers: Object.fromEntries(peers) };
   }
+}
+
+function countIn(state: HostState | undefined): number {
+  return Object.values(state?.peers ?? {}).reduce((sum, peer) => sum + extraAddresses(peer), 0);
 }
 
 function extraAddresses({ isObserved, addresses }: PeerStanding): number {

@@ -253,6 +253,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     shard.isFull = isFull;
     for (const key of shard.unsavedSinceMs.keys())
       if (shard.entries.get(key) === written.get(key)) shard.unsavedSinceMs.delete(key);
+    // These were deleted during the write.
+    for (const key of written.keys())
+      if (!shard.entries.has(key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
   }
 
   #shard(name: string): Shard {

@@ -141,7 +141,7 @@ function outageIn(
 
 /** Limits the IDs of requests that are no longer published, and separately the events. A faulty peer could keep adding both. */
 const rememberedMax = 2_000;
-/** Limits the hosts in events, so that they leave room in their ConfigMap. */
+/** Limits the total size of failback events, which are stored in a ConfigMap. The oldest are dropped. */
 const eventBytesMax = 8 * requestBytesMax;
 
 /** @param outage the latest outage of the cluster that stores the requests */
