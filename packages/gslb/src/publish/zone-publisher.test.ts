@@ -550,3 +550,21 @@ test("hosts whose local targets change after the start are listed for polling pe
   const [list] = authority.zone(origin)!.recordSetsOf(`changes.${origin}`);
   assert.deepEqual(changedHosts(changeEntries(list!.data[0]!), hosts), [hosts[1]]);
 });
+
+for (const label of ["a..b", "a b", "é", "\\999", "a".repeat(70), "--cluster"])
+  test(`the name localtargets-${label} does not change what peers transfer`, async () => {
+    const fixture = createPublisherFixture();
+    const view = "_localtargets.cloud.example.com";
+    fixture.publisher.setZone(cloud);
+    fixture.publisher.open();
+    fixture.publisher.setMetadata("cloud.example.com", "cluster", ['"v=1"']);
+    fixture.put("tenant/odd", [a(`localtargets-${label}.cloud.example.com`, "192.0.2.9")]);
+    fixture.put("own/app", [a("localtargets-app.cloud.example.com", "192.0.2.1")]);
+    await fixture.simulation.run({ untilMs: 1_000 });
+    assert.deepEqual(dataOf(fixture, view, `app.${view}`), ["192.0.2.1"]);
+    const report = fixture.authority.zone(view)!.recordSetsOf(`--cluster.${view}`);
+    assert.deepEqual(
+      report.map(({ data }) => data),
+      [['"v=1"']],
+    );
+  });

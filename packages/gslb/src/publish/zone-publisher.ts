@@ -12,13 +12,13 @@ import { canonicalName, isInZone, nameLengthMax, zoneOf } from "../names/dns-nam
 import { nameServerName, type ZonePair } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
-import { hostOfLocalTargetsName, isLocalTargetsName, reservedNames } from "../protocol/local-targets-name.ts";
 import {
-  isPublishable,
-  metadataName,
-  publishedName,
-  publishedNamespace,
-} from "../protocol/published-host.ts";
+  balancedHostProblem,
+  hostOfLocalTargetsName,
+  isLocalTargetsName,
+  reservedNames,
+} from "../protocol/local-targets-name.ts";
+import { metadataName, publishedName, publishedNamespace } from "../protocol/published-host.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { shortenMiddle } from "../text/short-text.ts";
@@ -428,7 +428,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       const change = stale?.has(host) === true ? undefined : named.get(host);
       if (change?.declared !== undefined) policies.set(host, change.declared);
       else if (change !== undefined) policies.delete(host);
-      if (!isPublishable(host, zone.origin)) continue;
+      // A DNSEndpoint can have any text after `localtargets-`, even the label of the cluster report.
+      if (balancedHostProblem(host, zone.origin) !== undefined) continue;
       const policy = policies.get(host);
       view.set(publishedName(host, zone.origin), viewRecords(host, zone, policy));
       if (!this.#isOpen) continue;
