@@ -58,20 +58,21 @@ export class RestartSharing {
   }
 
   /** Publishing a large zone takes a while, and must not delay the confirmations of other restarts. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { servedZones, peers } = this.#options;
-    const repeat = async (
-      task: (zone: string, sessions: readonly PeerSession[]) => unknown,
-    ): Promise<void> => {
+  start(): void {
+    this.#repeat("share restarts", (zone, sessions) =>
+      new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions)),
+    );
+    this.#repeat("follow restarts", async (zone, sessions) => this.#follow(zone, sessions));
+  }
+
+  #repeat(name: string, task: (zone: string, sessions: readonly PeerSession[]) => Promise<void>): void {
+    const { servedZones, peers, tasks } = this.#options;
+    tasks.startLoop(name, this.#clock, async (signal) => {
       for (;;) {
         for (const zone of servedZones.zones.map(canonicalName)) await task(zone, peers.sessions(zone));
         await this.#clock.sleep(tickMs, signal);
       }
-    };
-    await Promise.all([
-      repeat((zone, sessions) => new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions))),
-      repeat((zone, sessions) => this.#follow(zone, sessions)),
-    ]);
+    });
   }
 
   /** A peer is listed only while all its answers are published, because a missing one is not queried again at once. */

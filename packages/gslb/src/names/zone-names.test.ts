@@ -137,3 +137,11 @@ test("a zone must be below its parent and must not use names reserved for the pe
   for (const zone of ["example.com", "Example.com.", "example.org"])
     assert.match(problem(zone) ?? "", /must be below parentZone/, zone);
 });
+
+test("a zone must leave room for the name of its _localtargets zone", () => {
+  const parentZone = `${"a.".repeat(117)}com`;
+  const problem = (label: string) =>
+    zonePairProblem({ loadBalancedZone: `${label}.${parentZone}`, parentZone }, { geoTags: [], prefix: "" });
+  assert.equal(problem("b"), undefined);
+  assert.match(problem("bb")!, /shorten it to 239 characters$/);
+});

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { canonicalName, hostNameProblem, isInZone } from "./dns-name.ts";
+import { canonicalName, hostNameProblem, isInZone, nameLengthMax } from "./dns-name.ts";
 
 /** A load-balanced zone and the zone that delegates it. */
 export interface ZonePair {
@@ -69,6 +69,8 @@ export function zonePairProblem(
     return `loadBalancedZone ${loadBalancedZone} must be below parentZone ${parentZone}`;
   if (isReservedZone(loadBalancedZone))
     return `loadBalancedZone ${loadBalancedZone} is reserved for the peer protocol; use another name`;
+  if (localTargetsZone(loadBalancedZone).length > nameLengthMax)
+    return `loadBalancedZone ${loadBalancedZone} is too long for the peer protocol; shorten it to ${nameLengthMax - localTargetsZone("").length} characters`;
   for (const geoTag of of.geoTags) {
     const problem = nameServerProblem({ loadBalancedZone, parentZone }, geoTag, of.prefix);
     if (problem !== undefined) return problem;

@@ -72,6 +72,13 @@ export const fleetMetrics: ScrapedMetrics = {
           add({ zone, provider, outcome }, count);
     },
   },
+  meridian_operator_task_failures_total: {
+    help: "Internal errors in the operator's background tasks. The log has each error. Absent while there has been none.",
+    labelNames: ["task"],
+    collect({ taskFailures = [] }, add) {
+      for (const [task, count] of taskFailures) add({ task }, count);
+    },
+  },
   meridian_operator_responsive: flag(
     "1 while the operator renews its lease on the DNS server; 0 once the lease has expired and this cluster's targets are withheld from peers.",
     "isVouching",

@@ -34,6 +34,7 @@ export interface ObservedParts extends Budgets {
   readonly gslbs: Pick<GslbController, "plans">;
   readonly checks: Pick<HealthChecks, "counts">;
   readonly outside?: Pick<OutsideChecks, "witnesses">;
+  readonly tasks?: { readonly failures: ReadonlyMap<string, number> };
   readonly peers: Peers;
   readonly fleet: Pick<TrafficTracker, "zones" | "of">;
   readonly differences: Pick<LastingDifferences, "zones">;
@@ -125,6 +126,7 @@ export class Instrumentation implements GslbObserver {
           })),
         );
       },
+      taskFailures: parts.tasks?.failures ?? [],
       get probes() {
         return parts.checks.counts;
       },

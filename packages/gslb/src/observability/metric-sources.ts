@@ -52,6 +52,7 @@ export interface BalancerReadings {
   /** How many of this replica's responses have led to each cluster. */
   readonly answers?: Iterable<readonly [geoTag: string, count: number]>;
   readonly delegations: Iterable<DelegationCounts>;
+  readonly taskFailures?: Iterable<readonly [task: string, count: number]>;
   readonly probes?: ProbeCounts;
   /** Whether the operator holds its lease on the DNS server. If not, this cluster's targets are withheld from peers. */
   readonly isVouching: boolean;

@@ -71,8 +71,11 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
   const tasks = new TaskScope(runtime.log);
   const parts = assembleOperator(runtime, options, tasks);
   const ready = startUp(runtime, parts, options);
+  let startProblem: string | undefined;
   ready.catch((error: unknown) => {
-    if (!tasks.signal.aborted) runtime.log.error("failed to start the operator", { error });
+    if (tasks.signal.aborted) return;
+    startProblem = "the operator failed to start; see its log";
+    runtime.log.error("failed to start the operator", { error });
   });
   // After a restart the stored records are served until the peers reply. The wait only rejects if the operator has
   // already stopped.
@@ -99,7 +102,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     geo: () => parts.geo.status,
     lastGoodGeo: () => parts.geo.lastGood,
     get problem() {
-      return parts.watchdog.problem;
+      return startProblem ?? parts.watchdog.problem;
     },
     snapshotAgeSeconds: () => parts.snapshot.ageSeconds,
     hasReadySibling: () => parts.siblings().length > 0,

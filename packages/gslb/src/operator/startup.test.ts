@@ -306,3 +306,29 @@ for (const [what, type, ref] of [
     assert.equal(await isRecreated(), false);
     await clock.outcome(operator.stop());
   });
+
+test("an ALB action with a value of the wrong type is reported, and the operator starts", async () => {
+  const action = '{"type":"forward","forwardConfig":{"targetGroups":[{"serviceName":1}]}}';
+  const metadata = {
+    ...app,
+    labels: { "app.k8gb.io/managed-by": "gslb" },
+    annotations: { "alb.ingress.kubernetes.io/actions.app": action },
+  };
+  const spec = {
+    defaultBackend: { service: { name: "app", port: { name: "use-annotation" } } },
+    rules: [{ host }],
+  };
+  const embedded = {
+    ...gslb,
+    spec: { strategy: gslb.spec!.strategy, ingress: { backend: spec.defaultBackend, rules: spec.rules } },
+  };
+  const { truth, clock, operator } = await started(
+    [{ ...ingress, metadata, spec } as Ingress, embedded],
+    () => undefined,
+  );
+  await clock.outcome(operator.stop());
+  assert.match(
+    JSON.stringify(truth.get(gslbType, app)),
+    /actions.app of Ingress demo\/app is not a valid JSON action/,
+  );
+});

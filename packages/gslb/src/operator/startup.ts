@@ -50,18 +50,20 @@ export async function startUp(
     runtime.log.warn("MERIDIAN_PEER_AUTH=required has no effect until a Secret holds the key meridian-peers");
   await registerZonesAndHosts(runtime, parts, options);
   startRelaying(runtime, parts, options);
-  parts.tasks.start("share restarts", (signal) => new RestartSharing(runtime.clock, parts).run(signal));
+  new RestartSharing(runtime.clock, parts).start();
   startControllers(runtime, parts, options);
   await waitForNewHosts(runtime, parts, config);
   startPlanning(runtime, parts);
   await waitForFirstPlans(runtime, parts, config);
-  startServing(parts);
+  startServing(runtime, parts);
   parts.fleetReporting.start();
   parts.history.start();
   parts.tasks.start("store deletion grace periods", (signal) => parts.graceStore.run(signal));
   parts.watchSiblings();
-  parts.tasks.start("outside checks", (signal) => parts.outside.run(signal));
-  parts.tasks.start("publish and compare answers", (signal) => parts.answerMonitor.run(signal));
+  parts.tasks.startLoop("outside checks", runtime.clock, (signal) => parts.outside.run(signal));
+  parts.tasks.startLoop("publish and compare answers", runtime.clock, (signal) =>
+    parts.answerMonitor.run(signal),
+  );
   parts.snapshot.startSaving();
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
@@ -143,7 +145,7 @@ async function loadFleetState(runtime: Runtime, parts: OperatorParts): Promise<v
     { ms: stepTimeoutMs, signal },
     Promise.all([drains.loaded, failbackWatcher.loaded, graceWatcher.loaded, standingStore.loaded]),
   );
-  tasks.start("track the standing", () => parts.standings.run(signal));
+  tasks.startLoop("track the standing", runtime.clock, () => parts.standings.run(signal));
 }
 
 /** Registers every zone and host claim before the first reconcile, so that plans do not depend on reconcile order. */
@@ -172,11 +174,11 @@ async function registerZonesAndHosts(
   if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
   for (const key of cache.endpoints.lister.keys())
     if (!cache.canonicalGslbs.lister.has(key)) parts.endpointAdmission?.reserve(key);
-  const registered = registerInitialClaims(cache, gslbs);
+  const registered = registerInitialClaims(cache, gslbs, runtime.log);
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);
   peerOnlyHosts.load();
   // No timeout: until all claims are known, any host may belong to a Gslb.
-  tasks.start("prune persisted peer state", async () => {
+  tasks.startLoop("prune persisted peer state", runtime.clock, async () => {
     await whileWaiting(registered, signal);
     const isInUse = (host: string): boolean =>
       gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host);
@@ -313,7 +315,7 @@ async function waitForFirstViews(
 }
 
 /** Loads the remaining DNSEndpoints, starts answering, and only then delegates the zones. */
-function startServing(parts: OperatorParts): void {
+function startServing({ clock }: Runtime, parts: OperatorParts): void {
   const { tasks, cache, gslbs, publisher, standings, watchdog, delegation, signing } = parts;
   for (const key of cache.endpoints.lister.keys())
     if (!gslbs.plans.has(key) && publisher.claimsOf(key).length === 0) publisher.touch(key);
@@ -324,7 +326,8 @@ function startServing(parts: OperatorParts): void {
   tasks.start("watchdog", (signal) => watchdog.run(signal));
   delegation.start();
   const { keyExchanges } = signing;
-  if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
+  if (keyExchanges !== undefined)
+    tasks.startLoop("DNSSEC key exchange", clock, (signal) => keyExchanges.run(signal));
 }
 
 function createZones(

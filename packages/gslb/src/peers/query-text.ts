@@ -1,4 +1,5 @@
 import type { DnsClient } from "@meridian/dns";
+import { nameLengthMax } from "../names/dns-name.ts";
 import type { PeerSession } from "./peer-session.ts";
 
 export interface TextQuery {
@@ -13,6 +14,8 @@ export async function queryText(
   session: PeerSession,
   { dnsClient, ...query }: TextQuery,
 ): Promise<readonly string[] | undefined> {
+  // A very long zone has no room for some records.
+  if (query.name.length > nameLengthMax) return [];
   const servers = [...new Set([...session.notifyServers, ...session.servers])];
   if (servers.length === 0) return undefined;
   const verdict = await dnsClient.query({ ...query, type: "TXT", servers, key: session.sharedKey });

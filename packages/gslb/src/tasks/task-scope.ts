@@ -1,5 +1,7 @@
 import { setMaxListeners } from "node:events";
-import type { Logger } from "@meridian/runtime";
+import type { Clock, Logger } from "@meridian/runtime";
+
+const restartDelayMs = 5_000;
 
 /**
  * Owns background tasks, so that no promise is left floating. `close` aborts all tasks and resolves when the last has
@@ -8,6 +10,8 @@ import type { Logger } from "@meridian/runtime";
  * A child scope can be aborted separately. Closing the parent also waits for the child's tasks.
  */
 export class TaskScope {
+  /** How often each task has thrown, by name, in the root scope and all its children. */
+  readonly failures: Map<string, number>;
   readonly #abort = new AbortController();
   readonly #log: Logger;
   readonly #parent: TaskScope | undefined;
@@ -18,6 +22,7 @@ export class TaskScope {
     this.#log = log;
     this.#parent = parent;
     this.#running = parent === undefined ? new Set() : parent.#running;
+    this.failures = parent?.failures ?? new Map();
     // Every waiting task adds a listener, so Node's leak warning does not apply.
     setMaxListeners(0, this.signal);
   }
@@ -41,11 +46,25 @@ export class TaskScope {
       try {
         await task(this.signal);
       } catch (error) {
-        if (!this.signal.aborted) this.#log.error("a background task failed", { task: name, error });
+        this.#reportFailure(name, error);
       }
     };
     const running: Promise<void> = run().finally(() => this.#running.delete(running));
     this.#running.add(running);
+  }
+
+  /** Like `start`, for a loop that is safe to run again. It is restarted after a failure, so that one bad input cannot end it. */
+  startLoop(name: string, clock: Pick<Clock, "sleep">, loop: (signal: AbortSignal) => Promise<void>): void {
+    this.start(name, async (signal) => {
+      for (;;) {
+        try {
+          return await loop(signal);
+        } catch (error) {
+          this.#reportFailure(name, error);
+        }
+        await clock.sleep(restartDelayMs, signal);
+      }
+    });
   }
 
   /** Aborts the tasks of this scope and its children, without waiting for them. */
@@ -59,5 +78,11 @@ export class TaskScope {
   async close(reason: unknown = new Error("closed")): Promise<void> {
     this.abort(reason);
     while (this.#running.size > 0) await Promise.all(this.#running);
+  }
+
+  #reportFailure(name: string, error: unknown): void {
+    if (this.signal.aborted) return;
+    this.failures.set(name, (this.failures.get(name) ?? 0) + 1);
+    this.#log.error("a background task failed", { task: name, error });
   }
 }

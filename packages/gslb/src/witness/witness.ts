@@ -107,7 +107,7 @@ export async function startWitness(
     isWithheld,
     tasks,
   });
-  tasks.start("outside checks", (signal) => outside.run(signal));
+  tasks.startLoop("outside checks", runtime.clock, (signal) => outside.run(signal));
   authority.onSignedQuery = (request) => relay.intercept(request) ?? outside.intercept(request);
   return { listening: server.local, setKeys, [Symbol.asyncDispose]: () => closing.close() };
 }

@@ -102,7 +102,9 @@ export function assembleFleetReporting(
       isStarted = true;
       reports.finishRestore();
       tasks.start("persist fleet state", (signal) => store.run(signal));
-      tasks.start("exchange clocks", (signal) => exchangeClocks(runtime.clock, inputs, signal));
+      tasks.startLoop("exchange clocks", runtime.clock, (signal) =>
+        exchangeClocks(runtime.clock, inputs, signal),
+      );
       tasks.start("watch fleet state", (signal) => store.watch(signal));
       fleet.on("refresh", report);
       leadership.on("elected", report);

@@ -115,7 +115,7 @@ export function assembleReplicas(
       if (!config.leaderElection) return void (authority.isMuted = false);
       tasks.start("probe the API server", (signal) => contact.run(signal));
       tasks.start("compare with other replicas", (signal) => monitor.run(signal));
-      tasks.start("survey the replicas", (signal) => survey.run(signal));
+      tasks.startLoop("survey the replicas", runtime.clock, (signal) => survey.run(signal));
     },
   };
 }

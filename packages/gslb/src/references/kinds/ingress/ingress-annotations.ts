@@ -1,4 +1,5 @@
 import { objectKey, type Ingress } from "@meridian/kube";
+import * as v from "valibot";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { failure, fixedResponse, redirect, type Backend } from "../../backend.ts";
 import { textCost, type ResolutionCost } from "../../resolution-cost.ts";
@@ -39,17 +40,23 @@ export function isIdleCanary(ingress: Ingress): boolean {
 export const albActionPort = "use-annotation";
 
 /** An ALB action. The controller ignores the case of field names, so they are in lower case here. */
-interface AlbAction {
-  readonly type?: string;
-  readonly fixedresponseconfig?: { readonly statuscode?: string };
-  readonly forwardconfig?: {
-    readonly targetgroups?: readonly {
-      readonly servicename?: string;
-      readonly serviceport?: number | string;
-      readonly weight?: number;
-    }[];
-  };
-}
+const albActionSchema = v.object({
+  type: v.optional(v.unknown()),
+  fixedresponseconfig: v.optional(v.object({ statuscode: v.optional(v.unknown()) })),
+  forwardconfig: v.optional(
+    v.object({
+      targetgroups: v.optional(
+        v.array(
+          v.object({
+            servicename: v.optional(v.string()),
+            serviceport: v.optional(v.union([v.number(), v.string()])),
+            weight: v.optional(v.unknown()),
+          }),
+        ),
+      ),
+    }),
+  ),
+});
 
 /** The backends of an ALB action, or why it cannot be read. */
 export function albActionBackends(
@@ -68,7 +75,7 @@ export function albActionBackends(
   // The reviver takes time for each value.
   cost.spend(textCost(text) + 16 * text.split(/[,[{]/).length, "values in its ALB actions");
   try {
-    const action = JSON.parse(text, withLowerCaseKeys) as AlbAction;
+    const action = v.parse(albActionSchema, JSON.parse(text, withLowerCaseKeys), { abortEarly: true });
     if (action.type === "redirect") return redirect;
     if (action.type === "fixed-response")
       return fixedResponse(Number(action.fixedresponseconfig?.statuscode));
