@@ -3,7 +3,7 @@ import { depthMax } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, YamlError } from "./yaml-error.ts";
 import type { YamlEntry, YamlNode, YamlScalar } from "./yaml-node.ts";
 
-/** How much the aliases of one file may expand to. Each value counts as its text plus `nodeBytes`. */
+/** How much the aliases and merge keys of one file may expand to. Each value counts as its text plus `nodeBytes`. */
 const expansionBytesMax = 16 * 2 ** 20;
 const nodeBytes = 16;
 
@@ -65,10 +65,14 @@ export class NodeResolver {
     const target = this.#anchors.get(name);
     if (target === undefined)
       throw new YamlError(line, "an alias has no anchor before it; put a value that starts with * in quotes");
-    this.#expansionBytes += target.bytes;
-    if (this.#expansionBytes > expansionBytesMax)
-      throw new YamlError(line, `aliases expand to more than ${expansionBytesMax / 2 ** 20} MiB`);
+    this.#expand("aliases", target.bytes, line);
     return { ...target, node: { ...target.node, line } };
+  }
+
+  #expand(cause: string, bytes: number, line: number): void {
+    this.#expansionBytes += bytes;
+    if (this.#expansionBytes > expansionBytesMax)
+      throw new YamlError(line, `${cause} expand to more than ${expansionBytesMax / 2 ** 20} MiB`);
   }
 
   #scalar(source: Scalar | undefined, line: number): YamlScalar {
@@ -112,6 +116,7 @@ export class NodeResolver {
     // Own keys win over merged ones, and earlier merges over later ones (https://yaml.org/type/merge.html).
     for (const merged of merges.flatMap((node) => (node.kind === "list" ? node.items : [node]))) {
       if (merged.kind !== "map") throw new YamlError(merged.line, "the value of << must be a mapping");
+      this.#expand("merge keys", nodeBytes * merged.entries.length, line);
       const added = merged.entries.filter(({ key }) => !keys.has(key));
       for (const entry of added) {
         keys.add(entry.key);

@@ -111,6 +111,41 @@ for (const [name, text] of Object.entries(wide))
 
 test("comments, indentation and escaped JSON count little", () => {
   const quoted = JSON.stringify(JSON.stringify(Array(1_000).fill("a"), undefined, 1));
-  const text = `${"# a, b, c\n".repeat(1_000)}a:\n${"        - 1\n".repeat(200)}b: ${quoted}`;
-  assert.equal(readYaml(text, { tokensMax: 1_000 }).kind, "map");
+  for (const text of [
+    `${"# a, b, c\n".repeat(1_000)}a:`,
+    `a:\n${"        - 1\n".repeat(400)}`,
+    `b: ${quoted}`,
+  ])
+    assert.equal(readYaml(text, { tokensMax: 1_000 }).kind, "map");
+});
+
+for (const [name, text] of [
+  ["a long double-quoted string", `a: "${"x".repeat(20_000)}"`],
+  ["many comments", "#\n".repeat(2_000)],
+  ["many empty documents", "---\n".repeat(200)],
+  ["%TAG directives for many documents", `${"%TAG !a! x\n".repeat(200)}${"---\n".repeat(50)}`],
+  ["a long %TAG prefix for many tags", `%TAG ! ${"x".repeat(5_000)}\n---\n${"- !a b\n".repeat(50)}`],
+] as const)
+  test(`the size limit counts the real cost of ${name}`, () => {
+    assert.throws(() => readYaml(text, { tokensMax: 1_000 }), /exceeds the limit of 1000/);
+  });
+
+test("nested merge keys count as expansion", () => {
+  const keys = Array.from({ length: 6_000 }, (_, index) => `k${index}`).join();
+  assert.throws(
+    () => read(`${"{<<: ".repeat(200)}{${keys}}${"}".repeat(200)}`),
+    /merge keys expand to more than 16 MiB/,
+  );
+});
+
+test("ordered maps and very long integers are read without their quadratic checks", () => {
+  const long = "9".repeat(401);
+  for (const head of ["", "%YAML 1.1\n---\n"])
+    assert.deepEqual(read(`${head}[!!omap [a: 1, a: 2], !!binary YQ==, 0x${long}, !!int "${long}", 0x10]`), [
+      [{ a: 1 }, { a: 2 }],
+      "YQ==",
+      `0x${long}`,
+      long,
+      16,
+    ]);
 });

@@ -5,6 +5,7 @@ import { depthMax, findYamlDeeperThan } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, syntaxError, YamlError } from "./yaml-error.ts";
 import { isYamlNull, yamlToJson, type YamlNode } from "./yaml-node.ts";
 import { findYamlLargerThan, tokensThatFit } from "./yaml-size.ts";
+import { linearTimeTags } from "./yaml-tags.ts";
 
 /** Options of {@link readYaml}. */
 export interface ReadYamlOptions {
@@ -72,6 +73,8 @@ function parse(input: string | Uint8Array, options: ReadYamlOptions): readonly P
     intAsBigInt: true,
     // The parser's own check takes quadratic time.
     uniqueKeys: false,
+    resolveKnownTags: false,
+    customTags: linearTimeTags,
   });
   const [error] = "empty" in documents ? documents.errors : documents.flatMap(({ errors }) => errors);
   if (error !== undefined) {

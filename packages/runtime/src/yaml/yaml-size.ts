@@ -6,9 +6,14 @@ const tokenBytes = 768;
 /** A line costs less than a token, even inside a scalar. */
 const linesPerToken = 4;
 const charactersPerToken = 128;
-/** White space, comments and the lexer's control tokens, for which the parser builds no node. */
+/** The parser builds a double-quoted string character by character, at about 50 bytes each. */
+const quotedCharactersPerToken = 16;
+const commentTokens = 0.5;
+/** Each document has its own schema. */
+const documentTokens = 8;
+/** White space and the lexer's control tokens, for which the parser builds no node. */
 // oxlint-disable-next-line no-control-regex -- the lexer's own marks
-const withoutNode = /^[\s#\u0002\u0018\u001f]/;
+const withoutNode = /^[\s\u0002\u0018\u001f]/;
 
 /** The number of tokens that can be parsed in half of the memory that this process may use. */
 export function tokensThatFit(): number {
@@ -23,16 +28,32 @@ export function tokensThatFit(): number {
 export function findYamlLargerThan(text: string, limit: number): number | undefined {
   let line = 1;
   let tokens = 0;
+  let tagDirectiveTokens = 0;
   for (const token of new Lexer().lex(text)) {
     const lineBreaks = count(token, "\n");
     tokens += lineBreaks / linesPerToken + token.length / charactersPerToken;
-    if (!withoutNode.test(token)) tokens++;
-    // Each invalid escape becomes an error with a stack trace.
-    if (token.startsWith('"')) tokens += count(token, "\\") - count(token, '\\"') - count(token, "\\n");
+    tokens += nodeTokens(token);
+    // The parser copies %TAG directives into each document and each tag.
+    if (token.startsWith("%TAG")) tagDirectiveTokens += token.length / charactersPerToken;
+    else if (isDocumentMarker(token) || token.startsWith("!")) tokens += tagDirectiveTokens;
     if (tokens > limit) return line;
     line += lineBreaks;
   }
   return undefined;
+}
+
+function nodeTokens(token: string): number {
+  if (token.startsWith("#")) return commentTokens;
+  if (withoutNode.test(token)) return 0;
+  if (isDocumentMarker(token)) return documentTokens;
+  if (!token.startsWith('"')) return 1;
+  // Each invalid escape becomes an error with a stack trace.
+  const escapes = count(token, "\\") - count(token, '\\"') - count(token, "\\n");
+  return Math.max(1, token.length / quotedCharactersPerToken) + escapes;
+}
+
+function isDocumentMarker(token: string): boolean {
+  return token === "---" || token === "...";
 }
 
 function count(text: string, part: string): number {
