@@ -9,7 +9,9 @@ const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);
 
 /** Estimates the peak memory of a record that is buffered, converted to text, and built into a zone again. */
 export function convertedBytes({ owner, type, rdata }: Omit<WireRecord, "ttl">): number {
-  return 2_048 + 8 * owner.length + (bitmapTypes.has(type) ? 100 : 12) * rdata.length;
+  // The text of a name is built in pieces, with up to four characters per byte. The fixed part covers a usual name.
+  const ownerBytes = 8 * owner.length + 64 * Math.max(0, owner.length - 32);
+  return 2_048 + ownerBytes + (bitmapTypes.has(type) ? 100 : 12) * rdata.length;
 }
 
 /** Yields the memory that applying the deltas takes for the records that each changed owner already has. */
