@@ -135,7 +135,8 @@ export class ReportReader {
       .finally(cancel);
     signal.throwIfAborted();
     if (result?.kind !== "whole") return "zone transfers over TCP fail";
-    const report = await decode(result.sets);
+    // Unknown fields are not validated, and can be nested deeply enough to overflow the stack.
+    const report = await decode(result.sets).catch(() => undefined);
     signal.throwIfAborted();
     if (report === undefined) return "its report is invalid";
     if (report.geoTag !== geoTag)
