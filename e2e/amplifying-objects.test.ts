@@ -42,6 +42,7 @@ test(
         `-n e2e annotate --overwrite gslbs.k8gb.io web k8gb.io/exposed-ip-addresses=${address}`,
       );
       await operator.untilAnswered(hostOf(application), [address]);
+      assert.doesNotMatch(await operator.metrics(), /^meridian_operator_task_failures_total/m);
     }
   },
 );

@@ -140,6 +140,16 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
       return output("curl", args, { stdin });
     };
     assert.match(await post("yaml", longList), /exceeds the limit of 150000 keys.*"code": ?400/s);
+    const directives = Array.from({ length: 10_000 }, (_, index) => `%TAG !a${index}! x\n`).join("");
+    assert.match(
+      await post("yaml", `%YAML 1.1\n${directives}${"---\n".repeat(10_000)}`),
+      /exceeds the limit/,
+    );
+    const duplicates = Array.from({ length: 1_000 }, (_, index) => `"a${index}":1,"a${index}":1`).join();
+    assert.match(
+      await post("json", `{"metadata":{"name":"b"},"${"k".repeat(1e6)}":{${duplicates}}}`),
+      /"uid"/,
+    );
     const labels = Object.fromEntries(Array.from({ length: 20_000 }, (_, index) => [`!${index}`, "x"]));
     const invalid = await post("json", JSON.stringify({ metadata: { name: "a", labels } }));
     assert.match(invalid, /"code": ?422/);

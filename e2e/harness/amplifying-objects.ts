@@ -77,6 +77,7 @@ export const amplifyingObjects: Readonly<Record<string, readonly object[]>> = {
     records("text", [
       { dnsName: host("_acme-challenge.text"), recordType: "TXT", targets: [`"${"é".repeat(400_000)}"`] },
       { dnsName: host("text"), recordType: "HTTPS", targets: [`1 . alpn=${",".repeat(390_000)}`] },
+      { dnsName: host(`localtargets-${"a".repeat(70)}`), recordType: "A", targets: ["192.0.2.3"] },
     ]),
   ],
 };

@@ -193,3 +193,10 @@ test("a TokenReview returns the token's user", async () => {
   assert.deepEqual(unknown.body["status"], { user: {}, error: "invalid bearer token" });
   assert.equal((await api.post(path, { spec: {} })).status, 400);
 });
+
+test("a review does not repeat a very large spec", async () => {
+  await using api = await TestApi.start();
+  const body = { spec: { resourceAttributes: { verb: "get", name: "x".repeat(300_000) } } };
+  const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+  assert.equal((await api.request("POST", path, { body, ...as("guest-token") })).status, 413);
+});

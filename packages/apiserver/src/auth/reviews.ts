@@ -1,4 +1,4 @@
-import { badRequest, invalid, type Json, type StatusCause } from "@meridian/kube";
+import { badRequest, invalid, requestEntityTooLarge, type Json, type StatusCause } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import type { AccessControl } from "../access/access-control.ts";
 import type { Authorizer, RequestAttributes, UserInfo } from "../access/identity.ts";
@@ -6,16 +6,22 @@ import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
+import { encodeJson } from "../json/json-text.ts";
 import { decodeKind } from "../resource/builtin/message-schema.ts";
 import { asJson, servedApiVersion } from "../resource/definition.ts";
 import { Field } from "../resource/rules/field.ts";
 import { identifyToken } from "./authenticate.ts";
 
-/** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 422. */
+/** Users without any role may create some reviews, and the response repeats the spec. */
+const reviewBytesMax = 256 * 1024;
+
+/** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 413, 422. */
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const { kind } = request.resource.definition;
   const apiVersion = servedApiVersion(request.resource);
-  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http).value));
+  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http, reviewBytesMax).value));
+  if (encodeJson(spec ?? {}).length > reviewBytesMax)
+    throw requestEntityTooLarge(`limit is ${reviewBytesMax} for the spec of a ${kind}`);
   const status = await statusOf(context, request, spec);
   return respond(
     201,

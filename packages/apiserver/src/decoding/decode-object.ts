@@ -91,7 +91,11 @@ export function fieldProblems(resource: ServedResource, decoded: DecodedJson): r
   return problems.sort((a, b) => position(a) - position(b));
 }
 
+/** Longer paths are not ordered, because each field below a long key would copy it. */
+const orderedPathLengthMax = 512;
+
 function* fieldPaths(value: unknown, path: string): Iterable<string> {
+  if (path.length > orderedPathLengthMax) return;
   yield path;
   if (typeof value !== "object" || value === null) return;
   for (const [key, part] of Object.entries(value)) {

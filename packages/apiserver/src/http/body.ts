@@ -1,7 +1,7 @@
 import { badRequest, requestEntityTooLarge, unsupportedMediaType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
 import { readYaml, type YamlEntry, YamlError, type YamlNode, yamlToJson } from "@meridian/runtime/yaml";
-import { type DecodedJson, decodeJson, encodeJson, JsonTextError } from "../json/json-text.ts";
+import { type DecodedJson, decodeJson, duplicatesMax, encodeJson, JsonTextError } from "../json/json-text.ts";
 import { parseMediaType } from "./media-type.ts";
 import { decodeProtobufBody } from "./protobuf-body.ts";
 
@@ -20,28 +20,29 @@ const bodyTypes = ["application/json", "application/yaml"];
 /**
  * Decodes a request body according to its content type: JSON, YAML or, for built-in kinds, protobuf.
  *
+ * @param protobufBytesMax a lower limit for protobuf, in which two bytes can stand for an object with all its defaults
  * @throws StatusError 400, 413, 415.
  */
-export function decodeBody(request: HttpRequest): DecodedJson {
+export function decodeBody(request: HttpRequest, protobufBytesMax: number = bodyBytesMax): DecodedJson {
   const contentType = request.headers["content-type"];
   const type =
     contentType === undefined || contentType === "" ? "application/json" : parseMediaType(contentType).type;
   if (type === "application/json") return decodeJsonText(bodyText(request));
   if (type === "application/yaml") return decodeYamlText(bodyText(request));
-  if (type === "application/vnd.kubernetes.protobuf") return decodeProtobuf(request);
+  if (type === "application/vnd.kubernetes.protobuf") return decodeProtobuf(request, protobufBytesMax);
   throw unsupportedMediaType(bodyTypes);
 }
 
 /** Typed Go clients send built-in kinds as protobuf and do not fall back to JSON. */
-function decodeProtobuf(request: HttpRequest): DecodedJson {
-  checkSize(request);
+function decodeProtobuf(request: HttpRequest, bytesMax: number): DecodedJson {
+  checkSize(request, bytesMax);
   const value = decodeProtobufBody(request.body);
   if (value === undefined) throw unsupportedMediaType(bodyTypes);
   return { value, duplicates: [] };
 }
 
-function checkSize(request: HttpRequest): void {
-  if (request.body.length > bodyBytesMax) throw requestEntityTooLarge(`limit is ${bodyBytesMax}`);
+function checkSize(request: HttpRequest, bytesMax = bodyBytesMax): void {
+  if (request.body.length > bytesMax) throw requestEntityTooLarge(`limit is ${bytesMax}`);
 }
 
 /** The body as text. @throws StatusError 400, 413. */
@@ -84,13 +85,15 @@ export function decodeYamlText(text: string): DecodedJson {
   }
 }
 
-function duplicateKeys(node: YamlNode): YamlEntry[] {
-  if (node.kind === "scalar") return [];
-  if (node.kind === "list") return node.items.flatMap(duplicateKeys);
+function duplicateKeys(node: YamlNode, found: YamlEntry[] = []): readonly YamlEntry[] {
+  if (node.kind === "list") for (const item of node.items) duplicateKeys(item, found);
+  if (node.kind !== "map") return found;
   const seen = new Set<string>();
-  return node.entries.flatMap((entry) => {
-    const repeated = seen.has(entry.key) ? [entry] : [];
+  for (const entry of node.entries) {
+    if (found.length === duplicatesMax) break;
+    if (seen.has(entry.key)) found.push(entry);
     seen.add(entry.key);
-    return [...repeated, ...duplicateKeys(entry.value)];
-  });
+    duplicateKeys(entry.value, found);
+  }
+  return found;
 }

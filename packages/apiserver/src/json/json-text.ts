@@ -15,14 +15,20 @@ export interface DecodedJson {
 
 /** The maximum nesting depth. Recursive code elsewhere relies on this limit. */
 const depthMax = 250;
+/** An empty object takes three bytes of a request, and hundreds once it is decoded and has its defaults. */
+const collectionsMax = 250_000;
+/** Further duplicate fields are not reported. */
+export const duplicatesMax = 100;
+/** A longer key is truncated in paths, because each field below it repeats it. */
+const pathKeyLengthMax = 512;
 
 /**
- * Decodes untrusted JSON. Enforces the depth limit and rejects `__proto__` keys.
+ * Decodes untrusted JSON. Enforces the limits on depth and size, and rejects `__proto__` keys.
  *
  * @throws JsonTextError
  */
 export function decodeJson(text: string): DecodedJson {
-  return readText({ text, depthMax, at: 0, duplicates: [] });
+  return readText({ text, depthMax, collectionsLeft: collectionsMax, at: 0, duplicates: [] });
 }
 
 function readText(reader: Reader): DecodedJson {
@@ -49,7 +55,7 @@ export function encodeJson(value: unknown): string {
  */
 export function decodeTrustedJson(text: string): unknown {
   if (!longDigits.test(text)) return JSON.parse(text);
-  return readText({ text, depthMax: Infinity, at: 0, duplicates: [] }).value;
+  return readText({ text, depthMax: Infinity, collectionsLeft: Infinity, at: 0, duplicates: [] }).value;
 }
 
 /** Encodes a `bigint` as a marked string. Strings that start with the marker are escaped to avoid ambiguity. */
@@ -65,6 +71,7 @@ const longDigits = /\d{16}/;
 interface Reader {
   readonly text: string;
   readonly depthMax: number;
+  collectionsLeft: number;
   at: number;
   readonly duplicates: string[];
 }
@@ -96,17 +103,26 @@ function readValue(reader: Reader, place: Place): unknown {
   }
 }
 
-function readObject(reader: Reader, place: Place): Record<string, unknown> {
-  const result: Record<string, unknown> = {};
+function openCollection(reader: Reader): void {
+  if (--reader.collectionsLeft < 0)
+    throw new JsonTextError(
+      `it has over ${collectionsMax} objects and arrays; split it into several objects`,
+    );
   reader.at++;
   skipSpace(reader);
+}
+
+function readObject(reader: Reader, place: Place): Record<string, unknown> {
+  const result: Record<string, unknown> = {};
+  openCollection(reader);
   if (take(reader, "}")) return result;
   for (;;) {
     if (reader.text[reader.at] !== '"') throw unexpected(reader);
     const key = readString(reader);
     if (key === "__proto__") throw new JsonTextError('the field name "__proto__" is not supported');
-    const path = place.path === "" ? key : `${place.path}.${key}`;
-    if (Object.hasOwn(result, key)) reader.duplicates.push(path);
+    const name = key.slice(0, pathKeyLengthMax);
+    const path = place.path === "" ? name : `${place.path}.${name}`;
+    if (Object.hasOwn(result, key) && reader.duplicates.length < duplicatesMax) reader.duplicates.push(path);
     skipSpace(reader);
     if (!take(reader, ":")) throw unexpected(reader);
     skipSpace(reader);
@@ -120,8 +136,7 @@ function readObject(reader: Reader, place: Place): Record<string, unknown> {
 
 function readArray(reader: Reader, place: Place): unknown[] {
   const result: unknown[] = [];
-  reader.at++;
-  skipSpace(reader);
+  openCollection(reader);
   if (take(reader, "]")) return result;
   for (;;) {
     result.push(readValue(reader, { depth: place.depth + 1, path: `${place.path}[${result.length}]` }));

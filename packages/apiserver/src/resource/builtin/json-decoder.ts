@@ -35,6 +35,9 @@ export function decodeMessage(
   return { value: decoder.message(message, value), unknownFields, typeErrors };
 }
 
+/** More than an error response lists. */
+const typeErrorsMax = 1_000;
+
 const cleanResults = new WeakMap<
   JsonObject,
   { readonly message: MessageDescription; readonly result: Json }
@@ -133,6 +136,7 @@ class JsonDecoder {
   }
 
   #mistyped(value: Json, expected: string): Json {
+    if (this.typeErrors.length === typeErrorsMax) return value;
     const message = `Invalid value: "${jsonTypeOf(value)}": must be ${expected}`;
     this.typeErrors.push({ reason: "FieldValueTypeInvalid", field: this.#pathText(), message });
     return value;
