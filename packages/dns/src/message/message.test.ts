@@ -314,7 +314,7 @@ test("property: composed messages round-trip through the parser", () => {
 });
 
 test("TXT data with any octet, or with the most strings, is formatted as each string is alone", () => {
-  const type = typeFromText("TXT")!;
+  const type = typeFromText("TXT");
   for (let octet = 0; octet < 256; octet++)
     assert.equal(
       rdataToText(type, Uint8Array.of(1, 0x61, 0, 1, octet)),

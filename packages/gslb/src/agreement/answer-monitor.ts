@@ -87,11 +87,17 @@ export class AnswerMonitor {
     return this.#answers.tree(zone).digest("");
   }
 
-  /** Runs until the signal aborts. Call it once the zones are served. */
-  async run(signal: AbortSignal): Promise<void> {
+  /** Call it once the zones are served. */
+  start(): void {
+    this.#touchEndpoints();
+    this.#inputs.tasks.startLoop("publish and compare answers", this.#runtime.clock, (signal) =>
+      this.#run(signal),
+    );
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
     const { servedZones, peers, tasks } = this.#inputs;
-    this.#touchEndpoints();
     while (!signal.aborted) {
       await this.#answers.update(signal);
       for (const zone of new Set(servedZones.zones.map(canonicalName))) {

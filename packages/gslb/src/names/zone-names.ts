@@ -69,12 +69,12 @@ export function zonePairProblem(
     return `loadBalancedZone ${loadBalancedZone} must be below parentZone ${parentZone}`;
   if (isReservedZone(loadBalancedZone))
     return `loadBalancedZone ${loadBalancedZone} is reserved for the peer protocol; use another name`;
-  if (localTargetsZone(loadBalancedZone).length > nameLengthMax)
-    return `loadBalancedZone ${loadBalancedZone} is too long for the peer protocol; shorten it to ${nameLengthMax - localTargetsZone("").length} characters`;
   for (const geoTag of of.geoTags) {
     const problem = nameServerProblem({ loadBalancedZone, parentZone }, geoTag, of.prefix);
     if (problem !== undefined) return problem;
   }
+  if (localTargetsZone(loadBalancedZone).length > nameLengthMax)
+    return `loadBalancedZone ${loadBalancedZone} is too long for the peer protocol; shorten it to ${nameLengthMax - localTargetsZone("").length} characters`;
   return undefined;
 }
 

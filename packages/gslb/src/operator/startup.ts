@@ -61,9 +61,7 @@ export async function startUp(
   parts.tasks.start("store deletion grace periods", (signal) => parts.graceStore.run(signal));
   parts.watchSiblings();
   parts.tasks.startLoop("outside checks", runtime.clock, (signal) => parts.outside.run(signal));
-  parts.tasks.startLoop("publish and compare answers", runtime.clock, (signal) =>
-    parts.answerMonitor.run(signal),
-  );
+  parts.answerMonitor.start();
   parts.snapshot.startSaving();
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
@@ -178,7 +176,7 @@ async function registerZonesAndHosts(
   await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);
   peerOnlyHosts.load();
   // No timeout: until all claims are known, any host may belong to a Gslb.
-  tasks.startLoop("prune persisted peer state", runtime.clock, async () => {
+  tasks.start("prune persisted peer state", async () => {
     await whileWaiting(registered, signal);
     const isInUse = (host: string): boolean =>
       gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host);

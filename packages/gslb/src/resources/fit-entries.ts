@@ -1,5 +1,3 @@
-import { groupBy } from "../text/group-by.ts";
-
 /** The room for entries in a ConfigMap, whose data is limited to 1 MiB. */
 export const entriesBytesMax: number = 2 ** 20 - 1_024;
 
@@ -16,9 +14,12 @@ export function fitEntries<T>(
   { bytesOf, bytesMax, namespaceOf = () => "" }: FitOptions<T>,
 ): { readonly kept: readonly T[]; readonly omitted: readonly T[] } {
   const sized = entries.map((entry) => ({ entry, bytes: bytesOf(entry) })).sort((a, b) => a.bytes - b.bytes);
-  const ranked = groupBy(sized, ({ entry }) => namespaceOf(entry)).flatMap((group) => {
-    let namespaceBytes = 0;
-    return group.map(({ entry, bytes }) => ({ entry, bytes, rank: (namespaceBytes += bytes) }));
+  const bytesByNamespace = new Map<string, number>();
+  const ranked = sized.map(({ entry, bytes }) => {
+    const namespace = namespaceOf(entry);
+    const rank = (bytesByNamespace.get(namespace) ?? 0) + bytes;
+    bytesByNamespace.set(namespace, rank);
+    return { entry, bytes, rank };
   });
   const kept: T[] = [];
   const omitted: T[] = [];

@@ -16,9 +16,6 @@ import {
 } from "@meridian/kube";
 import { type ApiObject, asJson } from "../definition.ts";
 
-/** More than an error response lists. */
-const causesMax = 1_000;
-
 /** Builds `ResourceRules.validate` from a function that reports errors on the object's fields. */
 export function validator(
   validate: (object: Field) => void,
@@ -131,7 +128,7 @@ export class Field {
 
   /** Adds errors that were built elsewhere. */
   report(...causes: readonly StatusCause[]): void {
-    if (this.#validation.causes.length < causesMax) this.#validation.causes.push(...causes);
+    this.#validation.causes.push(...causes);
   }
 
   required(detail?: string): void {
