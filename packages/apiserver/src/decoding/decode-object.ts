@@ -8,7 +8,7 @@ import {
   parseTime,
 } from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
-import type { DecodedJson } from "../json/json-text.ts";
+import { pathLengthMax, type DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asObject, type ServedResource, servedApiVersion } from "../resource/definition.ts";
 import type { WriteOptions } from "./write-options.ts";
 
@@ -91,11 +91,8 @@ export function fieldProblems(resource: ServedResource, decoded: DecodedJson): r
   return problems.sort((a, b) => position(a) - position(b));
 }
 
-/** Longer paths are not ordered, because each field below a long key would copy it. */
-const orderedPathLengthMax = 512;
-
 function* fieldPaths(value: unknown, path: string): Iterable<string> {
-  if (path.length > orderedPathLengthMax) return;
+  if (path.length > pathLengthMax) return;
   yield path;
   if (typeof value !== "object" || value === null) return;
   for (const [key, part] of Object.entries(value)) {

@@ -19,8 +19,8 @@ const depthMax = 250;
 const collectionsMax = 250_000;
 /** Further duplicate fields are not reported. */
 export const duplicatesMax = 100;
-/** A longer key is truncated in paths, because each field below it repeats it. */
-const pathKeyLengthMax = 512;
+/** Longer paths are truncated in messages, because each field below one repeats it. */
+export const pathLengthMax = 512;
 
 /**
  * Decodes untrusted JSON. Enforces the limits on depth and size, and rejects `__proto__` keys.
@@ -106,7 +106,7 @@ function readValue(reader: Reader, place: Place): unknown {
 function openCollection(reader: Reader): void {
   if (--reader.collectionsLeft < 0)
     throw new JsonTextError(
-      `it has over ${collectionsMax} objects and arrays; split it into several objects`,
+      `it has over ${collectionsMax} objects and arrays; split it into several resources`,
     );
   reader.at++;
   skipSpace(reader);
@@ -120,8 +120,8 @@ function readObject(reader: Reader, place: Place): Record<string, unknown> {
     if (reader.text[reader.at] !== '"') throw unexpected(reader);
     const key = readString(reader);
     if (key === "__proto__") throw new JsonTextError('the field name "__proto__" is not supported');
-    const name = key.slice(0, pathKeyLengthMax);
-    const path = place.path === "" ? name : `${place.path}.${name}`;
+    const whole = place.path === "" ? key : `${place.path}.${key}`;
+    const path = whole.length > pathLengthMax ? whole.slice(0, pathLengthMax) : whole;
     if (Object.hasOwn(result, key) && reader.duplicates.length < duplicatesMax) reader.duplicates.push(path);
     skipSpace(reader);
     if (!take(reader, ":")) throw unexpected(reader);

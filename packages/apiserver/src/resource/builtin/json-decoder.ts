@@ -35,8 +35,9 @@ export function decodeMessage(
   return { value: decoder.message(message, value), unknownFields, typeErrors };
 }
 
-/** More than an error response lists. */
-const typeErrorsMax = 1_000;
+/** An error response lists fewer errors than this, and only counts the rest. */
+const describedErrorsMax = 1_000;
+const furtherError: StatusCause = { reason: "FieldValueTypeInvalid" };
 
 const cleanResults = new WeakMap<
   JsonObject,
@@ -136,7 +137,10 @@ class JsonDecoder {
   }
 
   #mistyped(value: Json, expected: string): Json {
-    if (this.typeErrors.length === typeErrorsMax) return value;
+    if (this.typeErrors.length >= describedErrorsMax) {
+      this.typeErrors.push(furtherError);
+      return value;
+    }
     const message = `Invalid value: "${jsonTypeOf(value)}": must be ${expected}`;
     this.typeErrors.push({ reason: "FieldValueTypeInvalid", field: this.#pathText(), message });
     return value;
