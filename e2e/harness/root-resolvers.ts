@@ -29,7 +29,13 @@ export const rootResolvers: readonly RootResolver[] = [
         "unbound.conf": unboundConfig(place, {
           zone: ".",
           server: root,
-          settings: ['module-config: "iterator"', "cache-max-negative-ttl: 1", "infra-host-ttl: 5"],
+          settings: [
+            'module-config: "iterator"',
+            "cache-max-negative-ttl: 1",
+            "infra-host-ttl: 5",
+            // By default Unbound drops a response after 1.9 s, and picking a dead name server twice takes 2.3 s.
+            "discard-timeout: 30000",
+          ],
         }),
       },
       args: ["-d", "-c", path.join(place.folder, "unbound.conf")],
