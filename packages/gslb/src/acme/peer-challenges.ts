@@ -20,7 +20,7 @@ interface PeerValues {
 
 export interface PeerChallengesOptions {
   readonly peers: Pick<Peers, "sessions" | "on">;
-  readonly tasks: Pick<TaskScope, "start">;
+  readonly tasks: Pick<TaskScope, "startLoop">;
 }
 
 /** The challenges in the peers' transferred views. They are not persisted, and expire if a view is not kept current. */
@@ -55,7 +55,8 @@ export class PeerChallenges extends EventEmitter<{ change: [] }> {
     if (challenges.length === 0) this.#values.delete(session);
     else this.#values.set(session, { texts, challenges, currentAtMs, isExpired: false });
     this.emit("change");
-    if (!this.#isChecking) this.#options.tasks.start("expire ACME challenges", (signal) => this.#run(signal));
+    if (!this.#isChecking)
+      this.#options.tasks.startLoop("expire ACME challenges", this.#clock, (signal) => this.#run(signal));
   }
 
   async #run(signal: AbortSignal): Promise<void> {

@@ -86,6 +86,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     | undefined;
   #deletedRoom = { ...deletedLimits };
   #supersededHosts = 0;
+  #isSubscribed = false;
   #packedHosts: Pick<StoredHistory, "hosts"> | undefined;
   #setStarted = (): void => {};
 
@@ -148,8 +149,17 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     this.#wakeup.wake();
   }
 
-  /** Runs until the signal aborts. Call it once the zones are served. */
+  /** Runs until the signal aborts. Call it once the zones are served, and again if it fails. */
   async run(signal: AbortSignal): Promise<void> {
+    if (!this.#isSubscribed) await this.#subscribe(signal);
+    for (;;) {
+      if (this.#noted.size + this.#missing.size === 0) await this.#wakeup.wait(signal);
+      await this.#clock.sleep(pauseMs, signal);
+      await this.catchUp(signal);
+    }
+  }
+
+  async #subscribe(signal: AbortSignal): Promise<void> {
     const { gslbs, peerOnlyHosts, fleet, peers } = this.#options;
     const [at, facts] = [this.#clock.now(), fleetFacts(fleet, peers)];
     const note = (key: string): void => this.#note(key);
@@ -158,14 +168,10 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     for (const key of [...gslbs.plans.keys(), ...peerOnlyHosts.keys]) note(key);
     gslbs.on("records", note);
     peerOnlyHosts.on("records", note);
+    this.#isSubscribed = true;
     await this.#readNoted({ signal, isLogged: false });
     this.#initial = { at, facts, hosts: this.#hosts.names };
     this.#setStarted();
-    for (;;) {
-      if (this.#noted.size + this.#missing.size === 0) await this.#wakeup.wait(signal);
-      await this.#clock.sleep(pauseMs, signal);
-      await this.catchUp(signal);
-    }
   }
 
   /** Reads the plans that are waiting. */
@@ -216,7 +222,6 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     return all.sort((a, b) => a.at - b.at).reverse();
   }
 
-  /** Takes the plans itself, because `run` never returns, and would keep its arguments in memory. */
   async #readNoted({
     signal,
     isLogged,

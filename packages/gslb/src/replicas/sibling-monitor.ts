@@ -20,7 +20,7 @@ export interface SiblingMonitorOptions {
   readonly contact: Pick<ApiContact, "state" | "answeredProbeSentAtMs" | "probeNow">;
   readonly authority: Pick<Authority, "isMuted" | "zone">;
   readonly serials: Pick<SerialStore, "newest" | "on" | "off">;
-  readonly tasks: Pick<TaskScope, "start">;
+  readonly tasks: Pick<TaskScope, "start" | "startLoop" | "signal">;
   readonly queryReplica: QueryReplica;
   readonly publisher: Pick<ZonePublisher, "setLive">;
   /** The served zones, in canonical form. */
@@ -65,25 +65,28 @@ export class SiblingMonitor {
     this.#options = options;
   }
 
-  /** Runs until the signal aborts. Call it once the zones are served. */
-  async run(signal: AbortSignal): Promise<void> {
+  /** Call it once the zones are served. */
+  start(): void {
     const { clock } = this.#runtime;
-    const { zones, publisher, serials, siblings, contact, authority } = this.#options;
+    const { zones, publisher, serials, siblings, contact, authority, tasks } = this.#options;
+    if (tasks.signal.aborted) return;
     serials.on("change", this.#publish);
-    signal.addEventListener("abort", () => {
+    tasks.signal.addEventListener("abort", () => {
       serials.off("change", this.#publish);
       // After a reload, the record would claim contact for as long as the next operator waits for the API server.
       for (const zone of zones()) publisher.setLive(zone, replicaLabel, []);
     });
     authority.isMuted = contact.state.isRestored && siblings().length > 0;
     const answersFromMs = clock.monotonicMs() + (authority.isMuted ? firstComparisonMs : 0);
-    for (;;) {
-      this.#publish();
-      this.#logContact(contact.state.lostSeconds > 0);
-      this.#updateSiblingZones();
-      if (clock.monotonicMs() >= answersFromMs) this.#apply();
-      await clock.sleep(intervalMs, signal);
-    }
+    tasks.startLoop("compare with other replicas", clock, async (signal) => {
+      for (;;) {
+        this.#publish();
+        this.#logContact(contact.state.lostSeconds > 0);
+        this.#updateSiblingZones();
+        if (clock.monotonicMs() >= answersFromMs) this.#apply();
+        await clock.sleep(intervalMs, signal);
+      }
+    });
   }
 
   stateOf(zone: string): ReplicaState {

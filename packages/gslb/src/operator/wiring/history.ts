@@ -70,7 +70,7 @@ export function assembleHistory(
     store,
     meter,
     start() {
-      tasks.start("record the history", (signal) => recorder.run(signal));
+      tasks.startLoop("record the history", runtime.clock, (signal) => recorder.run(signal));
       tasks.start("store the history", async (signal) => {
         await whileWaiting(recorder.started, signal);
         await store.run(signal);

@@ -114,7 +114,7 @@ export function assembleReplicas(
       // Without leader election, there are no other replicas.
       if (!config.leaderElection) return void (authority.isMuted = false);
       tasks.start("probe the API server", (signal) => contact.run(signal));
-      tasks.start("compare with other replicas", (signal) => monitor.run(signal));
+      monitor.start();
       tasks.startLoop("survey the replicas", runtime.clock, (signal) => survey.run(signal));
     },
   };
