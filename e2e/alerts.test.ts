@@ -30,6 +30,8 @@ type Fault =
   | "an outdated replica"
   | "a nearly used budget"
   | "an object over the budget"
+  | "an oversized peer"
+  | "a task that fails once"
   | "replicas on one node"
   | "slow answers";
 
@@ -54,6 +56,8 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
   ["an object over the budget", "MeridianOverBudget", [26, 59]],
+  ["an oversized peer", "MeridianPeerTooLarge", [26, 59]],
+  ["a task that fails once", "MeridianInternalError", [20, 34]],
   ["replicas on one node", "MeridianReplicaFault", [26, 59]],
   ["slow answers", "MeridianSlowConvergence", [40, 59]],
 ];
@@ -100,20 +104,33 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
   const counts = { ...metadata, passes: 1, errors: 0, changes: new Map<"failover", number>() };
   const delegation = { zone, provider: "Infoblox", ensured: 0, failed: 0, withdrawn: 0 };
   const heartbeat = { status: "alive" as const, roundTripMs: 1, suspicions: 0, verdicts: 0 };
+  const taskFailures = new Map<string, number>();
   const readings: BalancerReadings = {
     geoTag: "eu",
     namespace: "k8gb",
     isLeading: true,
     counts: [counts],
+    taskFailures,
     delegations: [delegation],
     get plans() {
       return [["demo/app", { plan: planWith(present), exposed, at: 0 }] as const];
     },
     get peers() {
       const isUp = present !== "an unreachable peer";
+      const isOversized = present === "an oversized peer";
       const relay = present === "a cut link" ? { via: "za" } : {};
       return [
-        { zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1, heartbeat, ...relay } as const,
+        {
+          zone,
+          geoTag: "us",
+          isUp,
+          isOversized,
+          mode: "copy",
+          serial: 1,
+          ageSeconds: 1,
+          heartbeat,
+          ...relay,
+        } as const,
       ];
     },
     get differences() {
@@ -170,6 +187,7 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     present = minute >= beginMinute && minute < endMinute ? fault : undefined;
     if (present === "an unreachable peer") heartbeat.verdicts = 1;
     if (present === "a peer that fails every five minutes" && minute % 5 === 0) heartbeat.verdicts += 1;
+    if (present === "a task that fails once") taskFailures.set("events", 1);
     if (present === "a failover") counts.changes.set("failover", 1);
     if (present === "a host outside the zones") counts.errors = 1;
     delegation[present === "a parent that rejects updates" ? "failed" : "ensured"] += 1;

@@ -145,8 +145,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Meridian has used over 80% of its memory budget for {{ $labels.budget }}
-          description: Further data of that kind will soon be refused. Raise the container's memory limit.
+          summary: Meridian has used over 80% of its memory budget for {{ $labels.budget }} {{ $labels.name }}
+          description: Further data of that kind will soon be refused. Raise the container's memory limit, and that budget's setting if you have set it.
           runbook_url: "docs/runbook.md#meridianbudgetnearlyused"
       - alert: MeridianOverBudget
         expr: meridian_budget_refused == 1
@@ -156,6 +156,24 @@ groups:
           summary: "Meridian's memory budget is exceeded by {{ $labels.name }} ({{ $labels.kind }})"
           description: Names, addresses or health checks are left out. Run meridian status for the limit and the remedy.
           runbook_url: "docs/runbook.md#meridianoverbudget"
+      - alert: MeridianPeerTooLarge
+        expr: meridian_peer_oversized == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Zone {{ $labels.zone }} of peer {{ $labels.geotag }} is too large to transfer"
+          description: Hosts that only that peer has are not discovered. Run meridian status for the limit.
+          runbook_url: "docs/runbook.md#meridianpeertoolarge"
+      - alert: MeridianInternalError
+        # A series starts at the first failure, which increase() does not see.
+        expr: >-
+          increase(meridian_operator_task_failures_total[15m]) > 0
+          or (meridian_operator_task_failures_total unless meridian_operator_task_failures_total offset 15m)
+        labels: { severity: warning }
+        annotations:
+          summary: "Meridian's task '{{ $labels.task }}' failed with an internal error"
+          description: The operator's log has the error. Restart the pod, and report it as a bug.
+          runbook_url: "docs/runbook.md#meridianinternalerror"
       - alert: MeridianReplicaFault
         expr: meridian_operator_replica_faults > 0
         for: 5m

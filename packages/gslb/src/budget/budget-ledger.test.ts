@@ -188,3 +188,20 @@ test("a request gets what a new allocation would grant, whatever came before it"
   });
   fc.assert(property, { seed: 1, numRuns: 1_500 });
 });
+
+test("the largest namespace and object are reported against their limits, without refused objects and zones", () => {
+  const limits = { totalBytes: 1_000, namespaceBytes: 100, objectBytes: 60 };
+  const ledger = new BudgetLedger(testApi({ types: [] }).runtime, limits);
+  for (const [kind, namespace, name, bytes] of [
+    ["Gslb", "a", "one", 40],
+    ["Gslb", "b", "largest", 50],
+    ["DNSEndpoint", "a", "two", 45],
+    ["Gslb", "b", "refused", 70],
+    ["Zone", "", "example.com", 200],
+  ] as const)
+    ledger.request({ kind, namespace, name, bytes, heldBytes: 0, since: "" });
+  assert.deepEqual(ledger.secondaryLimits(), [
+    { budget: "namespace", name: "a", limitBytes: 100, usedBytes: 85 },
+    { budget: "object", name: "Gslb b/largest", limitBytes: 60, usedBytes: 50 },
+  ]);
+});

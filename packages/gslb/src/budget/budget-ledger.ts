@@ -3,7 +3,7 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { mebibyte, mebibytesText, memoryLimitFor } from "../config/budget-config.ts";
-import type { BudgetReading, OverBudgetObject } from "../resources/budget-reading.ts";
+import type { BudgetReading, OverBudgetObject, SecondaryLimit } from "../resources/budget-reading.ts";
 import {
   allocate,
   byAge,
@@ -77,6 +77,24 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       usedBytes,
       refused: Array.from(this.#refused.values(), ({ object }) => object),
     };
+  }
+
+  /** The largest namespace and object. Their default limits are so close to the total that its alert covers them. */
+  secondaryLimits(): readonly SecondaryLimit[] {
+    const { namespaceBytes, objectBytes, hasDefaultLimits } = this.#limits;
+    if (hasDefaultLimits === true) return [];
+    const granted = new ByteTotals();
+    let namespace = { budget: "namespace", limitBytes: namespaceBytes, name: "", usedBytes: 0 };
+    let object = { budget: "object", limitBytes: objectBytes, name: "", usedBytes: 0 };
+    for (const [id, demand] of this.#demands) {
+      if (demand.kind === "Zone") continue;
+      const bytes = Math.min(demand.bytes, this.#refused.get(id)?.object.grantedBytes ?? Infinity);
+      granted.add(demand.namespace, bytes);
+      if (bytes > object.usedBytes) object = { ...object, name: id, usedBytes: bytes };
+      const usedBytes = granted.of(demand.namespace);
+      if (usedBytes > namespace.usedBytes) namespace = { ...namespace, name: demand.namespace, usedBytes };
+    }
+    return objectBytes < namespaceBytes ? [namespace, object] : [namespace];
   }
 
   /** The part of the total that the informer caches leave. */

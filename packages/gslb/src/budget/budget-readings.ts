@@ -1,7 +1,8 @@
-import type { BudgetReading } from "../resources/budget-reading.ts";
+import type { BudgetReading, SecondaryLimit } from "../resources/budget-reading.ts";
 
 interface Budget {
   readonly reading: BudgetReading;
+  secondaryLimits?(): readonly SecondaryLimit[];
 }
 
 /** The parts of the operator that have a memory budget. They have none if memory is not limited. */
@@ -19,4 +20,9 @@ export function budgetReadings({
 }: Budgets): ReadonlyMap<string, BudgetReading> {
   const all = Object.entries({ records: budget, cache: cache?.budget, ...networkBudgets });
   return new Map(all.flatMap(([name, each]) => (each === undefined ? [] : [[name, each.reading]])));
+}
+
+/** Only for metrics, because it takes time in proportion to all objects. */
+export function secondaryLimits({ budget, networkBudgets = {} }: Budgets): readonly SecondaryLimit[] {
+  return [budget, ...Object.values(networkBudgets)].flatMap((each) => each?.secondaryLimits?.() ?? []);
 }

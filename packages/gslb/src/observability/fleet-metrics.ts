@@ -125,20 +125,14 @@ export const fleetMetrics: ScrapedMetrics = {
       for (const { server, failure } of witnesses) add({ witness: server }, Number(failure === undefined));
     },
   },
-  meridian_budget_limit_bytes: {
-    help: "The limit of each memory budget: the total (records), the informer caches (cache), and data from DNS (peer-zones, peer-addresses, name-addresses, outside-probes and outside-reports).",
-    labelNames: ["budget"],
-    collect({ budgets = [] }, add) {
-      for (const [budget, { limitBytes }] of budgets) add({ budget }, limitBytes);
-    },
-  },
-  meridian_budget_used_bytes: {
-    help: "The estimated memory of what each budget has admitted. For peer-zones, that of the largest peer.",
-    labelNames: ["budget"],
-    collect({ budgets = [] }, add) {
-      for (const [budget, { usedBytes }] of budgets) add({ budget }, usedBytes);
-    },
-  },
+  meridian_budget_limit_bytes: perBudget(
+    "The limit of each memory budget: the total (records), its shares if a setting changes them (namespace and object), the informer caches (cache), and data from DNS (peer-zones, all-peer-zones, peer-addresses, name-addresses, outside-probes and outside-reports).",
+    "limitBytes",
+  ),
+  meridian_budget_used_bytes: perBudget(
+    "The estimated memory of what each budget has admitted. For peer-zones, that of the largest peer. For namespace and object, that of the largest one, which is in the name label.",
+    "usedBytes",
+  ),
   meridian_acme_challenges: {
     help: "ACME DNS-01 challenge records, by the cluster in which they were written and by state: served or refused.",
     labelNames: ["zone", "geotag", "state"],
@@ -197,6 +191,18 @@ export const fleetMetrics: ScrapedMetrics = {
 
 function flag(help: string, field: keyof BalancerReadings): ScrapedMetric {
   return { help, labelNames: [], collect: (readings, add) => add({}, Number(readings[field] === true)) };
+}
+
+function perBudget(help: string, field: "limitBytes" | "usedBytes"): ScrapedMetric {
+  return {
+    help,
+    labelNames: ["budget", "name"],
+    collect({ budgets = [], secondaryLimits = [] }, add) {
+      for (const [budget, reading] of budgets) add({ budget }, reading[field]);
+      for (const { budget, name, ...reading } of secondaryLimits)
+        add(name === undefined ? { budget } : { budget, name }, reading[field]);
+    },
+  };
 }
 
 /** One series for each zone and peer, unless `read` returns `undefined`. */

@@ -1,7 +1,7 @@
 import type { Authority } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
-import { budgetReadings, type Budgets } from "../budget/budget-readings.ts";
+import { budgetReadings, secondaryLimits, type Budgets } from "../budget/budget-readings.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
@@ -156,6 +156,9 @@ export class Instrumentation implements GslbObserver {
       },
       get budgets() {
         return budgetReadings(parts);
+      },
+      get secondaryLimits() {
+        return secondaryLimits(parts);
       },
       get missingCrds() {
         return parts.cache?.missingCrds ?? [];

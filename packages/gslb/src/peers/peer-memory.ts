@@ -1,5 +1,5 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
-import type { BudgetReading } from "../resources/budget-reading.ts";
+import type { BudgetReading, SecondaryLimit } from "../resources/budget-reading.ts";
 import { counted } from "../text/phrases.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
@@ -49,6 +49,8 @@ export class PeerMemory {
   readonly #transfers = new Set<{ bytes: number }>();
   /** Resolves when all large transfers that have been received have ended. */
   #converted: Promise<unknown> = Promise.resolve();
+  /** The last result of `distinctBytes` for metrics, and the views' rounded sizes at that time. */
+  #measured = { sizes: "", bytes: 0 };
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
@@ -58,6 +60,14 @@ export class PeerMemory {
   get reading(): BudgetReading {
     const sizes = [...this.#accounts].map((account) => this.#peerBytes(account, account.view().bytes));
     return { limitBytes: this.#limitBytes, usedBytes: Math.max(0, ...sizes), refused: [] };
+  }
+
+  secondaryLimits(): readonly SecondaryLimit[] {
+    const views = Array.from(this.#accounts, ({ view }) => view());
+    const sizes = views.map(({ bytes }) => Math.ceil(bytes / (uncheckedShare * this.#limitBytes))).join();
+    if (sizes !== this.#measured.sizes) this.#measured = { sizes, bytes: distinctBytes(views) };
+    const limitBytes = allPeersFactor * this.#limitBytes;
+    return [{ budget: "all-peer-zones", limitBytes, usedBytes: this.#measured.bytes }];
   }
 
   open(geoTag: string, view: () => TransferredView): ViewMemory {
@@ -115,7 +125,7 @@ export class PeerMemory {
     if (size.bytes - account.checkedBytes <= uncheckedShare * this.#limitBytes) return undefined;
     const isGuaranteed = this.#peerBytes(account, size.bytes) <= guaranteedShare * this.#limitBytes;
     const sizes = [...this.#accounts].map((each) => (each === account ? size : each.view()));
-    if (!isGuaranteed && exceeds(sizes, limitBytes))
+    if (!isGuaranteed && distinctBytes(sizes, limitBytes) > limitBytes)
       return `the data of all peers exceeds ${mebibytes(limitBytes)} MiB, ${allPeersFactor} times the limit per peer`;
     account.checkedBytes = size.bytes;
     return undefined;
@@ -136,15 +146,16 @@ function metadataProblem({ metadataLength = 0 }: ViewSize): string | undefined {
     : undefined;
 }
 
-function exceeds(sizes: readonly ViewSize[], limitBytes: number): boolean {
+/** The memory of views that may share hosts. The result is exact only above `enoughBytes`, which saves time. */
+function distinctBytes(sizes: readonly ViewSize[], enoughBytes = 0): number {
   let bytes = sizes.reduce((sum, size) => sum + size.bytes, 0);
   const seen = new Set<string>();
   for (const size of sizes) {
-    if (bytes <= limitBytes) return false;
+    if (bytes <= enoughBytes) break;
     for (const host of size.hosts())
       if (seen.size === seen.add(host).size) bytes -= (1 - repeatedHostShare) * hostBytes(host);
   }
-  return bytes > limitBytes;
+  return bytes;
 }
 
 function mebibytes(bytes: number): number {

@@ -5,6 +5,14 @@ export interface BudgetReading {
   readonly refused: readonly OverBudgetObject[];
 }
 
+/** The use of a further limit within a budget, which can be reached before the budget's own. */
+export interface SecondaryLimit extends Omit<BudgetReading, "refused"> {
+  /** The limit's name in metrics. */
+  readonly budget: string;
+  /** The namespace or object that is nearest to the limit. */
+  readonly name?: string;
+}
+
 /** An object that is not served in full, or not cached, because of the memory budget. */
 export interface OverBudgetObject {
   /** `Zone` stands for the hosts of a zone that only peers declare. `Peer` and `Addresses` are not Kubernetes kinds either. */
