@@ -82,7 +82,7 @@ export interface Target {
 /**
  * Writes the name at offset `at`, decompressed and in lower case, and returns the end offset in the target.
  *
- * Use only for messages that this server composed. An unterminated name is cut off at 255 octets without an error.
+ * An invalid name is cut off without an error. Zones can have those, because RT, SIG, PX and NXT data is stored as opaque.
  */
 export function writeFoldedName(message: Uint8Array, at: number, { target, to }: Target): number {
   let from = at;
@@ -90,7 +90,9 @@ export function writeFoldedName(message: Uint8Array, at: number, { target, to }:
   for (const limit = to + nameOctetsMax; written < limit;) {
     const length = message[from]!;
     if (length >= 0xc0) {
-      from = ((length & 0x3f) << 8) | message[from + 1]!;
+      const pointer = ((length & 0x3f) << 8) | message[from + 1]!;
+      if (pointer >= from) break;
+      from = pointer;
       continue;
     }
     target[written++] = length;
@@ -109,5 +111,5 @@ function copy(
   { target, to }: Target,
 ): number {
   for (let index = at; index < end; index++) target[to + index - at] = message[index]!;
-  return to + end - at;
+  return to + Math.max(0, end - at);
 }

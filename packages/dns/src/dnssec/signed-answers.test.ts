@@ -135,3 +135,18 @@ test("mutated queries with DO cause no internal error and no oversized response"
   }
   assert.equal(authority.counters.faults, 0, `FUZZ_SEED=${seed}`);
 });
+
+test("opaque data with invalid names, including pointer loops, is answered unchanged", () => {
+  const pointers = Array.from({ length: 48 }, (_, index) => (0xc020 + index).toString(16));
+  const names = ["", "3f61", "bf", "c0", "ffff", ...pointers];
+  for (const [type, prefixBytes] of Object.entries({ RT: 2, SIG: 18, PX: 2, NXT: 0 })) {
+    const hexes = ["", ...names.map((name) => "00".repeat(prefixBytes) + name)];
+    const lines = hexes.map((hex, index) => `r${100 + index} ${type} \\# ${hex.length / 2} ${hex}\n`);
+    const authority = authorityOf([`${caseZoneText}\n${lines.join("")}`]);
+    signZones(authority, ["p.test"]);
+    for (const [index, hex] of hexes.entries()) {
+      const [record, signature] = askSigned(authority, [`r${100 + index}.p.test`, type]).answers;
+      assert.deepEqual([record!.data.split(" ")[2]?.toLowerCase() ?? "", signature!.type], [hex, "RRSIG"]);
+    }
+  }
+});

@@ -108,6 +108,7 @@ const badRdata: readonly (readonly [type: string, text: string, message: RegExp]
   ["A", "\\# 3 010203", /not valid for type A/],
   ["NSEC", "\\# 7 00 000140 000140", /not valid for type NSEC|bitmap/],
   ["NSEC", "\\# 7 00 010140 000140", /not valid for type NSEC|bitmap/],
+  ["MINFO", `\\# 17 ${"0161".repeat(7)}00 c00c`, /not valid for type MINFO/],
   ["NSEC", "\\# 3 00 0000", /not valid for type NSEC|bitmap/],
   ["NS", "a..b.", /empty label/],
 ];
@@ -248,6 +249,18 @@ test("follows pointers to pointers, and rejects a 4,000-record pointer chain", (
     parseMessage(two).answers.map((record) => record.name),
     ["a", "a"],
   );
+});
+
+test("a name can have 128 compression pointers, and no more", () => {
+  const chained = (count: number) => {
+    const records = Array.from({ length: count }, (_, index) => {
+      const at = index === 0 ? 12 : 7 + 12 * index;
+      return Uint8Array.of(0xc0 | (at >>> 8), at & 0xff, 0xff, 0, 0, 1, 0, 0, 0, 0, 0, 0);
+    });
+    return concat(hex(`0000 8000 0001 00${count.toString(16)} 0000 0000 0161 00 0001 0001`), ...records);
+  };
+  assert.equal(parseMessage(chained(128)).answers.at(-1)!.name, "a");
+  assert.throws(() => parseMessage(chained(129)), /over 128 compression pointers/);
 });
 
 test("property: parsing any bytes returns a message or throws DnsError", () => {

@@ -2,7 +2,7 @@ import { DnsError } from "../dns-error.ts";
 import type { Name } from "../name/name.ts";
 import { typeFromText, typeToMnemonic, typeToText } from "./codes.ts";
 import { algorithm, certificateType, digestType } from "./mnemonic-fields.ts";
-import { OctetReader, OctetWriter } from "./octets.ts";
+import { equalOctets, OctetReader, OctetWriter } from "./octets.ts";
 import { hashedName, salt } from "./nsec3-fields.ts";
 import {
   base64Rest,
@@ -219,7 +219,8 @@ function genericRdata(type: number, tokens: readonly TextToken[]): Uint8Array {
   }
   // RFC 3597 §5 allows the generic form for known types, but the data must be valid for the type.
   try {
-    rdataToText(type, rdata);
+    if (!equalOctets(rdataInMessageToWire(type, new OctetReader(rdata)), rdata))
+      throw new DnsError("BadRecord", "its names must not be compressed");
   } catch (error) {
     throw new DnsError("BadRecord", `\\# data is not valid for type ${typeToText(type)}`, { cause: error });
   }

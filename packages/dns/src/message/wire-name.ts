@@ -3,11 +3,14 @@ import { nameOctetsMax, type Name } from "../name/name.ts";
 import { headerOctets } from "./header.ts";
 import type { OctetReader, OctetWriter } from "./octets.ts";
 
+/** A name has at most 127 labels. Without a limit, every record could follow one chain of thousands of pointers. */
+const pointersMax = 128;
+
 /**
  * Reads a name, following compression pointers, and advances the reader past it.
  *
  * A pointer must point before the run of labels that contains it (RFC 1035 §4.1.4: a *prior* occurrence). Every hop
- * therefore goes backward and loops are impossible. With the 255-octet limit, no hop counter is needed.
+ * therefore goes backward and loops are impossible.
  *
  * @throws DnsError `BadMessage`
  */
@@ -16,7 +19,7 @@ export function readName(reader: OctetReader): Name {
   const name: number[] = [];
   let at = reader.at;
   let runStart = at;
-  let jumped = false;
+  let pointers = 0;
   for (;;) {
     if (at >= end) throw new DnsError("BadMessage", `truncated name at offset ${at}`);
     const octet = octets[at]!;
@@ -29,8 +32,9 @@ export function readName(reader: OctetReader): Name {
           `the compression pointer at offset ${at} does not point back to a name`,
         );
       }
-      if (!jumped) reader.at = at + 2;
-      jumped = true;
+      if (pointers === 0) reader.at = at + 2;
+      if (++pointers > pointersMax)
+        throw new DnsError("BadMessage", `a name has over ${pointersMax} compression pointers`);
       at = target;
       runStart = target;
       continue;
@@ -41,7 +45,7 @@ export function readName(reader: OctetReader): Name {
     if (at + 1 + octet > end) throw new DnsError("BadMessage", `truncated label at offset ${at}`);
     for (const last = at + octet; at <= last; at++) name.push(octets[at]!);
     if (octet !== 0) continue;
-    if (!jumped) reader.at = at;
+    if (pointers === 0) reader.at = at;
     return new Uint8Array(name);
   }
 }
