@@ -7,6 +7,8 @@ export type DeferredMessage = Extract<FromWorker, { kind: "deferred" }>;
 
 /** A slice lasts a quarter as long as other work ran before it, within these limits, so that a busy event loop cannot starve it. */
 const sliceMs = { min: 3, max: 20 };
+/** A thread is stuck after this many checks without progress. Counting checks ignores a pause of the whole process. */
+const progressChecks = { intervalMs: 2_000, missedMax: 5 };
 
 export class UdpThread {
   /** Resolves when the thread is ready to answer. Rejects if it exits before that. */
@@ -20,6 +22,8 @@ export class UdpThread {
   /** The end of the queue of deferred messages. */
   #handled = Promise.resolve();
   #sliceEndMs = -Infinity;
+  #failure: Error | undefined;
+  #cancelProgressCheck: (() => void) | undefined;
 
   constructor(
     clock: Clock,
@@ -33,14 +37,14 @@ export class UdpThread {
       name: `dns udp ${start.slot}`,
     });
     this.#worker = worker;
-    let failure: Error | undefined;
     this.ended = new Promise((resolve) => {
-      worker.on("error", (error) => (failure = error));
+      worker.on("error", (error) => (this.#failure = error));
       worker.on("exit", (code) => {
         this.hasEnded = true;
-        failure ??= code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`);
+        this.#cancelProgressCheck?.();
+        this.#failure ??= code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`);
         // The last responses are sent in microtasks.
-        this.#enqueue(() => void clock.after(0, () => resolve(failure)));
+        this.#enqueue(() => void clock.after(0, () => resolve(this.#failure)));
       });
     });
     this.ready = new Promise((resolve, reject) => {
@@ -55,8 +59,11 @@ export class UdpThread {
         reject(error ?? new Error("the worker thread exited before it was ready")),
       );
     });
-    // Avoid an unhandled rejection. Callers that do not await `ready` get the error from `ended`.
-    this.ready.catch(() => {});
+    // Callers that do not await `ready` get the error from `ended`.
+    this.ready.then(
+      () => this.#watchProgress(0),
+      () => {},
+    );
   }
 
   get counters(): WorkerCounters {
@@ -75,6 +82,19 @@ export class UdpThread {
 
   async terminate(): Promise<void> {
     await this.#worker.terminate();
+  }
+
+  /** Terminates a thread that is stuck, which no health check would notice. */
+  #watchProgress(missed: number): void {
+    if (this.hasEnded) return;
+    const { intervalMs, missedMax } = progressChecks;
+    if (missed === missedMax) {
+      this.#failure = new Error(`the worker thread made no progress for ${(missed * intervalMs) / 1000} s`);
+      return void this.terminate();
+    }
+    this.#cancelProgressCheck = this.#clock.after(intervalMs, () =>
+      this.#watchProgress(this.#control.takeProgress() ? 0 : missed + 1),
+    );
   }
 
   /** Node delivers 1,000 messages or more in one turn of the event loop, which would block all other work. */

@@ -87,6 +87,7 @@ function answerUntilEnd(): void {
     // Warm up only while idle. Real queries warm up the code too.
     if (count === 0 && !isWarm()) stepWarmUp();
     else if (count === 0) pages.step();
+    control.markProgress();
     control.setCounters(batch, deferred, deferredLost);
     readMessages();
     collector.collectIfDue();
@@ -96,8 +97,10 @@ function answerUntilEnd(): void {
 
 function waitWhilePaused(paused: Int32Array): void {
   const endCheckMs = 50;
-  while (Atomics.load(paused, 0) !== 0 && control.stopMode === stopMode.none)
+  while (Atomics.load(paused, 0) !== 0 && control.stopMode === stopMode.none) {
+    control.markProgress();
     Atomics.wait(paused, 0, 1, endCheckMs);
+  }
 }
 
 function isWarm(): boolean {

@@ -12,8 +12,10 @@ import type { ZoneSigning } from "../dnssec/online-signer.ts";
 import { composeMessage, parseMessage, type Message } from "../message/message.ts";
 import { Authority } from "../server/authority.ts";
 import { caseZoneText, loadZone } from "../testdata/case-zone.ts";
+import { ManualClock } from "../testdata/signed-zone.ts";
 import { SocketWorker } from "./socket-worker.ts";
 import { UdpWorkers } from "./udp-workers.ts";
+import { WorkerControl } from "./worker-control.ts";
 
 const run = promisify(execFile);
 const availability = mmsgAvailability();
@@ -208,6 +210,30 @@ test("restarts a crashed thread, and answers the queries that arrived meanwhile"
     ],
   );
   await worker.close();
+});
+
+test("replaces a thread only while it makes no progress", { skip }, async (t) => {
+  const authority = new Authority(runtime);
+  authority.setZone(loadZone(caseZoneText));
+  const clock = new ManualClock();
+  const after: typeof clock.after = (ms, call) => (ms === 0 ? runtime.clock : clock).after(ms, call);
+  const workers = new UdpWorkers(
+    { ...runtime, clock: { ...runtime.clock, after } },
+    { authority, threads: 1 },
+  );
+  await using server = await workers.serveUdp({ address, port: 0, answer: authority.answer });
+  const answered = async () =>
+    assert.equal((await ask(server.local, question("www.p.test"))).answers.length, 2);
+  warnings.length = 0;
+  for (let round = 0; round < 10; round++) {
+    await answered();
+    clock.advance(2);
+  }
+  assert.equal(warnings.length, 0);
+  t.mock.method(WorkerControl.prototype, "takeProgress", () => false);
+  clock.advance(10);
+  await settled(async () => String(warnings[0]?.error), "Error: the worker thread made no progress for 10 s");
+  await answered();
 });
 
 test("serveUdp rejects if a thread fails to start", { skip }, async () => {

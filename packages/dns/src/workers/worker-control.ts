@@ -20,7 +20,7 @@ const counterNames = [
   "deferredLost",
 ] as const satisfies readonly (keyof WorkerCounters)[];
 
-const word = { stopMode: 0, messages: 1, deferredPending: 2 } as const;
+const word = { stopMode: 0, messages: 1, deferredPending: 2, progress: 3 } as const;
 const controlBytes = 64;
 /** Limit on one worker's messages waiting for the main thread. Further ones are dropped. */
 const deferredPendingMax = 1_024;
@@ -47,6 +47,16 @@ export class WorkerControl {
 
   end(mode: (typeof stopMode)["now" | "drained"]): void {
     Atomics.store(this.#words, word.stopMode, mode);
+  }
+
+  /** An idle worker calls it too, whenever its wait for datagrams times out. */
+  markProgress(): void {
+    this.#words[word.progress] = 1;
+  }
+
+  /** Whether the worker has made progress since the last call. */
+  takeProgress(): boolean {
+    return Atomics.exchange(this.#words, word.progress, 0) === 1;
   }
 
   announceMessage(): void {
