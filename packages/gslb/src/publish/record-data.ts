@@ -93,7 +93,7 @@ function presentation(type: string, target: string): string {
     case "PTR":
     case "MX":
     case "SRV":
-      return target.endsWith(".") ? target : `${target}.`;
+      return target.endsWith(".") || target.startsWith("\\# ") ? target : `${target}.`;
     default:
       return target;
   }

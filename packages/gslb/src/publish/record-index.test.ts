@@ -397,3 +397,29 @@ test("a failover does not rebuild the name of an NS record above it", () => {
   assert.deepEqual([...recordIndex.set(gslb("192.0.2.2"))], ["app.x"]);
   assert.deepEqual([...recordIndex.remove("d/app")], ["app.x", "x"]);
 });
+
+for (const [dnsName, recordType, targets, reason] of [
+  ["localtargets-app.x", "NS", ["ns.example.net"], /reserved for the peer protocol/],
+  ["app.x", "NS", [], /has no targets/],
+  ["app.x", "DNAME", [""], /has no targets/],
+  ["x", "CNAME", ["example.net"], /zone apex/],
+] as const)
+  test(`an older ${recordType} at ${dnsName} that cannot be served does not displace a Gslb`, () => {
+    const recordIndex = indexOf(
+      object("other/old", [{ dnsName, recordType, targets }], { since: "2025-01-01T00:00:00Z" }),
+      object("d/app", [a(dnsName, ["192.0.2.1"])], { isOwn: true }),
+    );
+    assert.deepEqual(dataOf(recordIndex, dnsName), { A: ["192.0.2.1"] });
+    const { problems } = recordIndex.resolve(dnsName, "x");
+    assert.deepEqual(
+      problems.map(({ key }) => key),
+      ["other/old"],
+    );
+    assert.match(problems[0]!.message, reason);
+  });
+
+test("data in the generic form gets no final dot", () => {
+  const targets = ["\\# 3 000000"];
+  const recordIndex = indexOf(object("d/mail", [{ dnsName: "app.x", recordType: "MX", targets }]));
+  assert.deepEqual(dataOf(recordIndex, "app.x"), { MX: targets });
+});

@@ -165,7 +165,7 @@ export class RecordIndex {
       const hidden = isCover(claim)
         ? coverProblems.get(claim.type)
         : this.#coverProblem(claim, origin, claimsAt);
-      const problem = refusal ?? hidden ?? claimProblem(claim, winners);
+      const problem = refusal ?? hidden ?? invalidityOf(claim, origin) ?? conflictOf(claim, winners);
       if (problem === undefined) winners.set(claim.type, claim);
       else if (isListed(claim, problems)) problems.push({ key: claim.key, message: problem });
       if (isReporting) claim.isReported = problem !== undefined;
@@ -348,10 +348,12 @@ function declaredPolicy(claim: Claim | undefined): DeclaredPolicy | undefined {
   return { policyText: claim.policyText, ttl: claim.ttl };
 }
 
-/** A delegation or a DNAME (RFC 6672) hides all names below it. */
-function isCover({ type }: Claim): boolean {
-  return type === "NS" || type === "DNAME";
+/** A delegation or a DNAME (RFC 6672) hides all names below it, unless it can never be served. */
+function isCover(claim: Claim): boolean {
+  return coverTypes.has(claim.type) && invalidityOf(claim) === undefined;
 }
+
+const coverTypes: ReadonlySet<string> = new Set(["NS", "DNAME"]);
 
 /**
  * Types that only the operator may publish. Peers query keys below the apex, where a wildcard would match while the
@@ -388,11 +390,20 @@ function withoutRefusedAlias(claims: readonly Claim[]): {
   };
 }
 
-function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
+/** Why a claim is rejected, whichever others there are. */
+function invalidityOf(claim: Claim, origin?: string): string | undefined {
   if (isLocalTargetsName(claim.name) && !claim.isOwn)
     return `${claim.name} is reserved for the peer protocol and can only be set by a Gslb; use another name`;
   if (managedTypes.has(claim.type))
     return `${claim.name} ${claim.type} is managed by the operator; remove it`;
+  if (coverTypes.has(claim.type) && claim.targets.every((target) => target === ""))
+    return `${claim.name} ${claim.type} has no targets; add one, or remove the record`;
+  if (claim.type === "CNAME" && claim.name === origin && !claim.isOwn && !claim.isPeerOnly)
+    return `${claim.name} CNAME cannot be served at the zone apex; use A and AAAA records`;
+  return undefined;
+}
+
+function conflictOf(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
   const holder = winners.get(claim.type);
   if (holder !== undefined)
     return `${claim.name} ${claim.type} is already defined by the older DNSEndpoint ${holder.key}; remove it from one of the two`;
