@@ -19,7 +19,7 @@ const reviewBytesMax = 256 * 1024;
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const { kind } = request.resource.definition;
   const apiVersion = servedApiVersion(request.resource);
-  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http, reviewBytesMax).value));
+  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http).value));
   if (encodeJson(spec ?? {}).length > reviewBytesMax)
     throw requestEntityTooLarge(`limit is ${reviewBytesMax} for the spec of a ${kind}`);
   const status = await statusOf(context, request, spec);

@@ -20,29 +20,28 @@ const bodyTypes = ["application/json", "application/yaml"];
 /**
  * Decodes a request body according to its content type: JSON, YAML or, for built-in kinds, protobuf.
  *
- * @param protobufBytesMax a lower limit for protobuf, in which two bytes can stand for an object with all its defaults
  * @throws StatusError 400, 413, 415.
  */
-export function decodeBody(request: HttpRequest, protobufBytesMax: number = bodyBytesMax): DecodedJson {
+export function decodeBody(request: HttpRequest): DecodedJson {
   const contentType = request.headers["content-type"];
   const type =
     contentType === undefined || contentType === "" ? "application/json" : parseMediaType(contentType).type;
   if (type === "application/json") return decodeJsonText(bodyText(request));
   if (type === "application/yaml") return decodeYamlText(bodyText(request));
-  if (type === "application/vnd.kubernetes.protobuf") return decodeProtobuf(request, protobufBytesMax);
+  if (type === "application/vnd.kubernetes.protobuf") return decodeProtobuf(request);
   throw unsupportedMediaType(bodyTypes);
 }
 
 /** Typed Go clients send built-in kinds as protobuf and do not fall back to JSON. */
-function decodeProtobuf(request: HttpRequest, bytesMax: number): DecodedJson {
-  checkSize(request, bytesMax);
+function decodeProtobuf(request: HttpRequest): DecodedJson {
+  checkSize(request);
   const value = decodeProtobufBody(request.body);
   if (value === undefined) throw unsupportedMediaType(bodyTypes);
   return { value, duplicates: [] };
 }
 
-function checkSize(request: HttpRequest, bytesMax = bodyBytesMax): void {
-  if (request.body.length > bytesMax) throw requestEntityTooLarge(`limit is ${bytesMax}`);
+function checkSize(request: HttpRequest): void {
+  if (request.body.length > bodyBytesMax) throw requestEntityTooLarge(`limit is ${bodyBytesMax}`);
 }
 
 /** The body as text. @throws StatusError 400, 413. */

@@ -250,3 +250,12 @@ test("creating an object from protobuf is equivalent to JSON", async () => {
   });
   assert.equal(broken.status, 400);
 });
+
+test("messages and embedded JSON share the limit of 250,000 objects and arrays", () => {
+  const owners = (count: number) => Array<number[]>(count).fill(bytes(13, [])).flat();
+  const decode = (metadata: number[]) => decodeProtobufBody(envelope("v1", "ConfigMap", bytes(1, metadata)));
+  const managedFields = bytes(17, bytes(7, text(1, `[${"{},".repeat(200_000)}{}]`)));
+  assert.ok(decode(owners(249_999)));
+  assert.throws(() => decode(owners(250_000)), /over 250000 objects/);
+  assert.throws(() => decode([...owners(50_000), ...managedFields]), /over 250000 objects/);
+});

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { badRequest } from "@meridian/kube";
 import { builtInKinds, MessageDecoder, readEnvelope, WireCursor } from "@meridian/kube/built-in";
-import { decodeJson, JsonTextError } from "../json/json-text.ts";
+import { collectionsMax, decodeJson, JsonTextError, tooManyCollections } from "../json/json-text.ts";
 
 const depthMax = 100;
 
@@ -21,11 +21,17 @@ export function decodeProtobufBody(body: Uint8Array): unknown {
       ? builtInKinds.message("meta/v1.DeleteOptions")
       : builtInKinds.ofKind(apiVersion, kind);
   if (message === undefined) return undefined;
-  return { apiVersion, kind, ...new MessageDecoder(depthMax).decode(message, cursor).value };
+  const decoder = new MessageDecoder(depthMax, () => {
+    if (--cursor.budget.left < 0) throw cursor.broken(tooManyCollections);
+  });
+  return { apiVersion, kind, ...decoder.decode(message, cursor).value };
 }
 
 /** Applies the rules for JSON bodies: valid UTF-8, exact 64-bit integers, and no field named `__proto__`. */
 class BodyCursor extends WireCursor<Buffer> {
+  /** Messages and embedded JSON count toward the same limit. */
+  readonly budget = { left: collectionsMax };
+
   override text(end: number): string {
     const start = this.at;
     const text = super.text(end);
@@ -54,7 +60,7 @@ class BodyCursor extends WireCursor<Buffer> {
 
   override json(text: string): unknown {
     try {
-      return decodeJson(text).value;
+      return decodeJson(text, this.budget).value;
     } catch (error) {
       throw error instanceof JsonTextError ? this.broken(error.message) : error;
     }

@@ -16,7 +16,8 @@ export interface DecodedJson {
 /** The maximum nesting depth. Recursive code elsewhere relies on this limit. */
 const depthMax = 250;
 /** An empty object takes three bytes of a request, and hundreds once it is decoded and has its defaults. */
-const collectionsMax = 250_000;
+export const collectionsMax = 250_000;
+export const tooManyCollections: string = `it has over ${collectionsMax} objects and arrays; split it into several resources`;
 /** Further duplicate fields are not reported. */
 export const duplicatesMax = 100;
 /** Longer paths are truncated in messages, because each field below one repeats it. */
@@ -25,10 +26,11 @@ export const pathLengthMax = 512;
 /**
  * Decodes untrusted JSON. Enforces the limits on depth and size, and rejects `__proto__` keys.
  *
+ * @param budget shared by the parts of one request body
  * @throws JsonTextError
  */
-export function decodeJson(text: string): DecodedJson {
-  return readText({ text, depthMax, collectionsLeft: collectionsMax, at: 0, duplicates: [] });
+export function decodeJson(text: string, budget: { left: number } = { left: collectionsMax }): DecodedJson {
+  return readText({ text, depthMax, budget, at: 0, duplicates: [] });
 }
 
 function readText(reader: Reader): DecodedJson {
@@ -55,7 +57,7 @@ export function encodeJson(value: unknown): string {
  */
 export function decodeTrustedJson(text: string): unknown {
   if (!longDigits.test(text)) return JSON.parse(text);
-  return readText({ text, depthMax: Infinity, collectionsLeft: Infinity, at: 0, duplicates: [] }).value;
+  return readText({ text, depthMax: Infinity, budget: { left: Infinity }, at: 0, duplicates: [] }).value;
 }
 
 /** Encodes a `bigint` as a marked string. Strings that start with the marker are escaped to avoid ambiguity. */
@@ -71,7 +73,7 @@ const longDigits = /\d{16}/;
 interface Reader {
   readonly text: string;
   readonly depthMax: number;
-  collectionsLeft: number;
+  readonly budget: { left: number };
   at: number;
   readonly duplicates: string[];
 }
@@ -104,10 +106,7 @@ function readValue(reader: Reader, place: Place): unknown {
 }
 
 function openCollection(reader: Reader): void {
-  if (--reader.collectionsLeft < 0)
-    throw new JsonTextError(
-      `it has over ${collectionsMax} objects and arrays; split it into several resources`,
-    );
+  if (--reader.budget.left < 0) throw new JsonTextError(tooManyCollections);
   reader.at++;
   skipSpace(reader);
 }

@@ -12,13 +12,15 @@ const valueNumber = 2;
 /** Decodes protobuf messages to the JSON that Go would write for them. */
 export class MessageDecoder {
   readonly #depthMax: number;
+  readonly #onMessage: (() => void) | undefined;
   #depth = 0;
   /** The number of unknown fields in the current `decode` call. */
   #unknown = 0;
 
-  /** `depthMax` limits the nesting of messages. */
-  constructor(depthMax: number = 1_000) {
+  /** `depthMax` limits the nesting of messages. `onMessage` is called for each nested one, and may throw to limit them. */
+  constructor(depthMax: number = 1_000, onMessage?: () => void) {
     this.#depthMax = depthMax;
+    this.#onMessage = onMessage;
   }
 
   /**
@@ -75,6 +77,7 @@ export class MessageDecoder {
 
   #one(field: FieldLayout, cursor: WireCursor): unknown {
     if (field.read !== undefined) return field.read(cursor);
+    this.#onMessage?.();
     const { typeMeta, union } = (field.message as MessageLayout).description;
     // An embedded object, such as a StatefulSet's claim template, has its type in JSON but not in protobuf.
     const value: Value = typeMeta === undefined ? {} : { ...typeMeta };
@@ -124,6 +127,7 @@ export class MessageDecoder {
   /** The zero value of a field. */
   #empty({ message, absent }: FieldLayout): unknown {
     if (message === undefined) return absent;
+    this.#onMessage?.();
     const value: Value = { ...message.description.typeMeta };
     for (const field of message.always) this.#complete(field, value);
     return value;
