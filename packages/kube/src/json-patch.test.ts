@@ -82,3 +82,19 @@ test("copy operations that repeatedly double the document are rejected with 413"
   for (let i = 0; i < 40; i++) patch.push({ op: "copy", from: "/x", path: "/x/-" });
   assert.throws(() => applyJsonPatch({}, patch), { code: 413 });
 });
+
+test("a patch may shift 100,000,000 array items, and appending shifts none", () => {
+  const long = Array<Json>(200_000).fill(1);
+  const repeat = (operation: Json) => applyJsonPatch(long, Array<Json>(600).fill(operation));
+  assert.throws(() => repeat({ op: "remove", path: "/0" }), /shift more than 100000000/);
+  assert.throws(() => repeat({ op: "move", from: "/0", path: "/-" }), /replace the whole array/);
+  assert.deepEqual(repeat({ op: "replace", path: "/0", value: 1 }), long);
+  assert.equal((repeat({ op: "add", path: "/-", value: 1 }) as Json[]).length, 200_600);
+});
+
+test("the test operation compares long arrays", () => {
+  const value = Array<Json>(50_000).fill(1);
+  const patch = [{ op: "test", path: "", value }];
+  assert.deepEqual(applyJsonPatch(value, patch), value);
+  assert.throws(() => applyJsonPatch(value.with(0, 2), patch), /Test failed/);
+});

@@ -1,4 +1,5 @@
 import { type Operation, applyPatch } from "rfc6902";
+import { deepEqual } from "./deep-equal.ts";
 import { type Json, isJsonArray, isJsonObject, jsonText, setField } from "./json.ts";
 import { badRequest, requestEntityTooLarge, unprocessable } from "./status-errors.ts";
 import type { StatusError } from "./status.ts";
@@ -12,6 +13,9 @@ export const jsonPatchOperationsMax: number = 10_000;
  */
 export const jsonPatchCopiedCharactersMax: number = 3 * 1024 * 1024;
 
+/** Adding or removing an array item shifts all items after it. This limits their total for one patch. */
+const shiftedItemsMax = 100_000_000;
+
 /** One operation of a JSON patch (RFC 6902 §4). */
 export interface JsonPatchOperation {
   readonly op: string;
@@ -24,12 +28,13 @@ export interface JsonPatchOperation {
  * Applies a JSON patch (RFC 6902) atomically and returns the result. The target is not modified.
  *
  * @throws StatusError 400 BadRequest if the patch is malformed, 413 RequestEntityTooLarge if it has too many operations
- * or copies too much, and 422 Invalid if an operation fails, for example on a missing path or a failed `test`.
+ * or copies or shifts too much, and 422 Invalid if an operation fails, for example on a missing path or a failed `test`.
  */
 export function applyJsonPatch(target: Json, operations: readonly JsonPatchOperation[] | Json): Json {
   const patch = parseOperations(operations);
   let document = copyOf(target);
   let copied = 0;
+  let shifted = 0;
   for (const operation of patch) {
     if (operation.op === "add" || operation.op === "replace") {
       if (operation.path === "") {
@@ -39,6 +44,15 @@ export function applyJsonPatch(target: Json, operations: readonly JsonPatchOpera
       }
     }
     const parent = requireParent(document, operation.path, operation);
+    if (operation.op === "test") {
+      requireEqual(parent, operation);
+      continue;
+    }
+    shifted += shiftedItems(document, parent, operation);
+    if (shifted > shiftedItemsMax)
+      throw requestEntityTooLarge(
+        `the operations of the patch shift more than ${shiftedItemsMax} array items; replace the whole array instead`,
+      );
     if (operation.op === "replace" || operation.op === "remove") requireValue(parent, operation);
     if (operation.op === "copy" || operation.op === "move") {
       const source = requireSource(document, operation);
@@ -131,6 +145,21 @@ function requireValue({ container, member }: Parent, operation: JsonPatchOperati
   if (member === undefined || memberOf(container, member) === undefined) {
     throw cannotApply(operation, `missing path: ${operation.path}`);
   }
+}
+
+/** The library would compare arrays by their edit distance, which takes quadratic time or more. */
+function requireEqual({ container, member }: Parent, operation: JsonPatchOperation): void {
+  const actual = member === undefined ? container : memberOf(container, member);
+  if (!deepEqual(actual, operation.value))
+    throw cannotApply(operation, `Test failed: ${jsonText(actual)} != ${jsonText(operation.value)}`);
+}
+
+function shiftedItems(document: Json, parent: Parent, operation: JsonPatchOperation): number {
+  const after = ({ container, member = "" }: Parent): number =>
+    isJsonArray(container) && isIndex(member) ? Math.max(container.length - Number(member), 0) : 0;
+  if (operation.op === "move")
+    return after(parent) + after(requireParent(document, operation.from ?? "", operation));
+  return operation.op === "replace" ? 0 : after(parent);
 }
 
 function requireSource(document: Json, operation: JsonPatchOperation): Json {

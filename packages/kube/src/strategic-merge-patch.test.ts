@@ -204,3 +204,11 @@ test("merging and ordering a long list takes linear time", () => {
   assert.equal((merged as { spec: { containers: Json[] } }).spec.containers.length, names.length);
   assert.ok(reads() <= 10 * names.length, `${reads()} reads of ${names.length} items`);
 });
+
+test("a patch may repeat the merge key of a large item only a few times", () => {
+  const target = { spec: { containers: [{ name: "a", image: "x".repeat(1_000_000) }] } };
+  const repeat = (count: number) =>
+    applyStrategicMergePatch(target, { spec: { containers: Array<Json>(count).fill({ name: "a" }) } }, pod);
+  assert.deepEqual(repeat(4), target);
+  assert.throws(() => repeat(5), /3145728 characters again; list each item of containers once/);
+});

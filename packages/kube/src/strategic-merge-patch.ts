@@ -9,7 +9,7 @@ import {
   setField,
 } from "./json.ts";
 import { elementKey, orderElements } from "./element-order.ts";
-import { badRequest } from "./status-errors.ts";
+import { badRequest, requestEntityTooLarge } from "./status-errors.ts";
 
 /**
  * The schema information that strategic merge patch needs: which lists are merged, and by which key. A
@@ -34,19 +34,28 @@ export interface PatchSchema {
  * container, and `{containers: [{name: "a", $patch: "delete"}]}` removes that container. Without `$setElementOrder`,
  * the patch's items give the order, so a new item comes first.
  *
- * @throws StatusError 400 BadRequest if a directive is unknown or a list item lacks its merge key.
+ * @throws StatusError 400 BadRequest if a directive is unknown or a list item lacks its merge key, and 413
+ * RequestEntityTooLarge if the patch repeats the merge keys of large items too often.
  */
 export function applyStrategicMergePatch(target: Json, patch: Json, schema: PatchSchema): Json {
   if (!isJsonObject(patch))
     throw badRequest("error decoding patch: a strategic merge patch must be a JSON object");
-  return mergeObject(isJsonObject(target) ? target : {}, patch, schema);
+  return mergeObject(isJsonObject(target) ? target : {}, patch, { schema, remerged: { characters: 0 } });
+}
+
+/** Each repeat of a merge key merges the whole item again. This limits the total size of those items. */
+const remergedCharactersMax = 3 * 1024 * 1024;
+
+interface MergeContext {
+  readonly schema: PatchSchema | undefined;
+  readonly remerged: { characters: number };
 }
 
 const deleteFromPrefix = "$deleteFromPrimitiveList/";
 const orderPrefix = "$setElementOrder/";
 const directives = new Set(["$patch", "$retainKeys"]);
 
-function mergeObject(target: JsonObject, patch: JsonObject, schema: PatchSchema | undefined): JsonObject {
+function mergeObject(target: JsonObject, patch: JsonObject, { schema, remerged }: MergeContext): JsonObject {
   const directive = ownField(patch, "$patch");
   if (directive === "delete") return {};
   if (directive === "replace") return withoutDirectives(patch);
@@ -62,6 +71,7 @@ function mergeObject(target: JsonObject, patch: JsonObject, schema: PatchSchema 
     const field: FieldPatch = {
       path: name,
       change,
+      remerged,
       schema: fieldSchema(schema, name),
       removed: listDirective(patch, deleteFromPrefix + name),
       order: listDirective(patch, orderPrefix + name),
@@ -73,10 +83,9 @@ function mergeObject(target: JsonObject, patch: JsonObject, schema: PatchSchema 
 }
 
 /** One field of a patch, with its `$deleteFromPrimitiveList` and `$setElementOrder` directives. */
-interface FieldPatch {
+interface FieldPatch extends MergeContext {
   readonly path: string;
   readonly change: Json | undefined;
-  readonly schema: PatchSchema | undefined;
   readonly removed: readonly Json[] | undefined;
   readonly order: readonly Json[] | undefined;
 }
@@ -102,7 +111,7 @@ function mergeField(old: Json | undefined, field: FieldPatch): Json | undefined 
     return mergeList(oldList ?? [], isJsonArray(change) ? change : [], field);
   }
   if (isJsonObject(change) && !strategies(schema).includes("replace")) {
-    return mergeObject(old !== undefined && isJsonObject(old) ? old : {}, change, schema);
+    return mergeObject(old !== undefined && isJsonObject(old) ? old : {}, change, field);
   }
   return withoutNestedDirectives(change ?? null);
 }
@@ -157,7 +166,13 @@ function mergeItems(
     const at = indexes.get(text)?.[0];
     const current = at === undefined ? undefined : result[at];
     const base = current !== undefined && isJsonObject(current) ? current : {};
-    const merged = mergeObject(base, item, field.schema?.items);
+    const { remerged } = field;
+    if (at !== undefined && current !== old[at]) remerged.characters += jsonText(base).length;
+    if (remerged.characters > remergedCharactersMax)
+      throw requestEntityTooLarge(
+        `repeated merge keys make the patch merge more than ${remergedCharactersMax} characters again; list each item of ${field.path} once`,
+      );
+    const merged = mergeObject(base, item, { schema: field.schema?.items, remerged });
     if (at === undefined) indexes.set(text, [result.push(merged) - 1]);
     else result[at] = merged;
   }
@@ -180,14 +195,15 @@ function indexesByKey(items: readonly Json[], mergeKey: string): Map<string, num
 
 /** Drops the fields that `$retainKeys` does not list. Clients use it to clear the other members of a union. */
 function retainedFields(target: JsonObject, patch: JsonObject): JsonObject {
-  const retained = listDirective(patch, "$retainKeys");
-  if (retained === undefined) return target;
+  const listed = listDirective(patch, "$retainKeys");
+  if (listed === undefined) return target;
+  const retained = new Set(listed);
   for (const name of fieldsToMerge(patch)) {
-    if (ownField(patch, name) !== null && !retained.includes(name)) {
+    if (ownField(patch, name) !== null && !retained.has(name)) {
       throw badRequest(`field ${name} is in the patch but not in its $retainKeys list`);
     }
   }
-  return Object.fromEntries(Object.entries(target).filter(([name]) => retained.includes(name)));
+  return Object.fromEntries(Object.entries(target).filter(([name]) => retained.has(name)));
 }
 
 function listDirective(patch: JsonObject, name: string): readonly Json[] | undefined {
