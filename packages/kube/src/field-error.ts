@@ -64,9 +64,7 @@ export const omitted: unique symbol = Symbol("omitted");
 
 /** Quotes a string like Go's `%q`, as kube-apiserver does in its messages. */
 export function goQuote(text: string): string {
-  let out = '"';
-  for (const char of text) out += quoteChar(char);
-  return `${out}"`;
+  return `"${text.replace(/[^ !#-[\]-~]/gu, quoteChar)}"`;
 }
 
 const shortEscapes: Readonly<Record<string, string>> = {
@@ -86,7 +84,7 @@ function quoteChar(char: string): string {
   if (short !== undefined) return short;
   const code = char.codePointAt(0) ?? 0;
   if (code < 0x20 || code === 0x7f) return `\\x${hex(code, 2)}`;
-  if (char === " " || !/[\p{C}\p{Z}]/u.test(char)) return char;
+  if (!/[\p{C}\p{Z}]/u.test(char)) return char;
   return code > 0xffff ? `\\U${hex(code, 8)}` : `\\u${hex(code, 4)}`;
 }
 

@@ -99,3 +99,15 @@ for (const [name, metadata, before, expected] of updates) {
     assert.match(causesText(validateObjectMetaUpdate(metadata, before)), expected);
   });
 }
+
+test("errors quote the owner references once, and only the first 1,000 finalizers", () => {
+  const owner = { apiVersion: "v1", kind: "A", name: "a", uid: "quoted", controller: true };
+  const metadata = {
+    name: "a",
+    ownerReferences: [owner, owner, owner],
+    finalizers: Array<string>(2_000).fill("quoted!"),
+  };
+  const causes = validateObjectMeta(metadata, { namespaced: false });
+  assert.equal(causes.length, 2_002);
+  assert.equal(causes.filter(({ message }) => message?.includes("quoted")).length, 1_001);
+});

@@ -1,5 +1,5 @@
 import { parseApiVersion } from "./group-version.ts";
-import { forbiddenField, invalidValue, required, tooLong } from "./field-error.ts";
+import { forbiddenField, invalidValue, omitted, required, tooLong } from "./field-error.ts";
 import type { Json } from "./json.ts";
 import type { ObjectMeta, OwnerReference } from "./metadata.ts";
 import {
@@ -53,7 +53,8 @@ export function validateObjectMetaUpdate(metadata: ObjectMeta, old: ObjectMeta):
     causes.push(invalidValue("metadata.generation", metadata.generation ?? 0, "must not be decremented"));
   }
   if (old.deletionTimestamp !== undefined) {
-    const added = (metadata.finalizers ?? []).filter((each) => !(old.finalizers ?? []).includes(each));
+    const existing = new Set(old.finalizers);
+    const added = (metadata.finalizers ?? []).filter((each) => !existing.has(each));
     if (added.length > 0) {
       const list = `[]string{${added.map((each) => JSON.stringify(each)).join(", ")}}`;
       const detail = `no new finalizers can be added if the object is being deleted, found new finalizers ${list}`;
@@ -119,13 +120,15 @@ function validateAnnotations(annotations: Readonly<Record<string, string>>, path
 
 function validateOwnerReferences(references: readonly OwnerReference[], path: string): StatusCause[] {
   const causes: StatusCause[] = [];
+  let quoted: Json | typeof omitted = references as unknown as Json;
   let controller: string | undefined;
   for (const reference of references) {
     causes.push(...validateOwnerReference(reference, path));
     if (reference.controller !== true) continue;
     if (controller !== undefined) {
       const detail = `Only one reference can have Controller set to true. Found "true" in references for ${controller} and ${reference.name}`;
-      causes.push(invalidValue(path, references as unknown as Json, detail));
+      causes.push(invalidValue(path, quoted, detail));
+      quoted = omitted; // Quoting the list for each of its items would take quadratic space.
     }
     controller = reference.name;
   }
@@ -150,10 +153,16 @@ function validateOwnerReference(reference: OwnerReference, path: string): Status
   return causes;
 }
 
+/** An error response lists fewer errors than this, and only counts the rest. */
+const describedErrorsMax = 1_000;
+
 function validateFinalizers(finalizers: readonly string[], path: string): StatusCause[] {
-  const causes = finalizers.flatMap((finalizer) =>
-    validateQualifiedName(finalizer).map((rule) => invalidValue(path, finalizer, rule)),
-  );
+  const causes: StatusCause[] = [];
+  const further = invalidValue(path, omitted, "must be a qualified name");
+  for (const finalizer of finalizers) {
+    for (const rule of validateQualifiedName(finalizer))
+      causes.push(causes.length < describedErrorsMax ? invalidValue(path, finalizer, rule) : further);
+  }
   if (finalizers.includes("orphan") && finalizers.includes("foregroundDeletion")) {
     const detail = "finalizer orphan and foregroundDeletion cannot be both set";
     causes.push(invalidValue(path, finalizers, detail));

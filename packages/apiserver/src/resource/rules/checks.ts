@@ -27,12 +27,13 @@ export function checkUnique(
 }
 
 export function checkLabels(labels: Field): void {
-  labels.report(...validateLabels(textsOf(labels), labels.path));
+  for (const cause of validateLabels(textsOf(labels), labels.path)) labels.report(cause);
 }
 
 export function checkLabelSelector(selector: Field): void {
   if (isJsonObject(selector.value))
-    selector.report(...validateLabelSelectorSpec(selectorOf(selector), selector.path));
+    for (const cause of validateLabelSelectorSpec(selectorOf(selector), selector.path))
+      selector.report(cause);
 }
 
 /** Reads a label selector, whatever the types of its fields. */

@@ -1,4 +1,4 @@
-import { isJsonArray, isJsonObject, type Json, type JsonObject, ownField } from "@meridian/kube";
+import { isJsonArray, isJsonObject, type Json, type JsonObject, ownField, setField } from "@meridian/kube";
 import { extended } from "../../extended.ts";
 import { type ApiObject, asJson, asObject } from "../definition.ts";
 
@@ -31,7 +31,9 @@ export function withDefaults(value: Json, table: Defaults): Json {
     const current = ownField(result, field) ?? undefined;
     const next = defaulted(current, table[field], result);
     if (next === current) continue;
-    if (next !== undefined) result = extended(result, { [field]: next });
+    // Copy only once, because a table can come from the request, as a container's limits do.
+    if (result === value) result = extended(value, {});
+    if (next !== undefined) setField(result, field, next);
     else result = Object.fromEntries(Object.entries(result).filter(([name]) => name !== field));
   }
   return result;

@@ -17,17 +17,17 @@ const nanosPerMilli = 1_000_000n;
 /** Rounds each quantity of a resource list up to a thousandth. */
 export const roundedToMillis: FieldDefault = (list) => {
   if (!isJsonObject(list)) return list;
-  let rounded = list;
+  let rounded: Record<string, Json> | undefined;
   for (const name in list) {
     const nanos = nanosOf(fieldOf(list[name])) ?? 0n;
     const excess = nanos % nanosPerMilli;
     if (excess > 0n)
-      rounded = {
-        ...rounded,
-        [name]: formatQuantity({ nanos: nanos - excess + nanosPerMilli }, "DecimalSI"),
-      };
+      (rounded ??= { ...list })[name] = formatQuantity(
+        { nanos: nanos - excess + nanosPerMilli },
+        "DecimalSI",
+      );
   }
-  return rounded;
+  return rounded ?? list;
 };
 
 export const resourceDefaults: FieldDefault = ifSet({ limits: roundedToMillis, requests: roundedToMillis });

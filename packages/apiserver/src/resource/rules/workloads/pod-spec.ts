@@ -22,9 +22,10 @@ export function checkPodTemplate(template: Field, claimNames?: readonly string[]
 
 export function checkPodSpec(spec: Field, claimNames?: readonly string[]): void {
   // A claim template replaces the volume of the same name.
-  const volumes = spec.at("volumes").items.filter((volume) => !claimNames?.includes(volume.at("name").text));
+  const claims = new Set(claimNames);
+  const volumes = spec.at("volumes").items.filter((volume) => !claims.has(volume.at("name").text));
   checkVolumes(volumes);
-  checkContainers(spec, new Set([...(claimNames ?? []), ...volumes.map((volume) => volume.at("name").text)]));
+  checkContainers(spec, new Set([...claims, ...volumes.map((volume) => volume.at("name").text)]));
   checkResources(spec.at("resources"));
   checkScheduling(spec);
   checkPodSecurity(spec.at("securityContext"));
