@@ -41,7 +41,6 @@ export function applyConfiguration(
 ): ApiObject {
   const schema = withObjectMeta(resource.version.schema.schema);
   const configuration = writablePart(resource, application.configuration, application.subresource);
-  checkDistinct(asJson(configuration), schema, "");
   const entries = trackedEntries(resource, live, application);
   const own: Omit<ManagerEntry, "time" | "fields"> = {
     manager: application.manager,
@@ -52,9 +51,10 @@ export function applyConfiguration(
   const ownBefore = entries.find((entry) => sameManager(entry, own));
   const others = entries.filter((entry) => entry !== ownBefore);
   const fields = withoutResetFields(fieldsOf(configuration, schema), resource, application.subresource);
+  checkDistinct(asJson(configuration), schema, []);
 
   const merged = mergeFields(asJson(live), asJson(withoutServerFields(configuration)), schema);
-  const owned = others.reduce((set, entry) => set.union(entry.fields), fields.union(metadataField));
+  const owned = FieldSet.unionOf([fields, metadataField, ...others.map((entry) => entry.fields)]);
   const pruned = asObject(
     removeFields(merged, schema, { applied: ownBefore?.fields ?? FieldSet.empty, owned }),
   );

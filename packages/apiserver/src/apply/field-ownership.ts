@@ -4,9 +4,11 @@ import {
   isJsonObject,
   type Json,
   type JsonObject,
+  requestEntityTooLarge,
   type StructuralSchema,
 } from "@meridian/kube";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
+import { valueBytesMax } from "../storage/revision-store.ts";
 import { FieldSet, FieldSetBuilder, type PathElement } from "./field-set.ts";
 import { isNamedField, partsOf, valueKind } from "./typed-value.ts";
 
@@ -52,7 +54,7 @@ function managed(set: FieldSet): FieldSet {
 export function withoutResetFields(set: FieldSet, resource: ServedResource, subresource: string): FieldSet {
   if (set.isEmpty) return set;
   const { statusTakesMetadata, statusKeepsMetadata } = resource.definition.rules;
-  const reset = new FieldSetBuilder();
+  const reset = storableSet();
   if (subresource === "status") {
     reset.add("f:spec");
     if (!statusTakesMetadata) reset.add("f:metadata");
@@ -61,9 +63,21 @@ export function withoutResetFields(set: FieldSet, resource: ServedResource, subr
   return set.differenceBelow(reset.build());
 }
 
+/** Returns a builder that throws a 413 as soon as its set is too large to be stored in `managedFields`. */
+function storableSet(): FieldSetBuilder {
+  let bytes = 0;
+  return new FieldSetBuilder((element) => {
+    bytes += element.length + '"":{}'.length;
+    if (bytes > valueBytesMax)
+      throw requestEntityTooLarge(
+        `limit is ${valueBytesMax} bytes for an object with its managedFields; split the object`,
+      );
+  });
+}
+
 /** Returns the fields that an applied configuration sets. */
 export function fieldsOf(object: ApiObject, schema: StructuralSchema): FieldSet {
-  const builder = new FieldSetBuilder();
+  const builder = storableSet();
   collect(asJson(object), schema, builder);
   return managed(builder.build());
 }
@@ -88,7 +102,7 @@ export interface FieldChanges {
 /** Diffs two versions of an object at the granularity of field ownership. */
 export function compareFields(old: ApiObject, now: ApiObject, schema: StructuralSchema): FieldChanges {
   const removed = new FieldSetBuilder();
-  const set = new FieldSetBuilder();
+  const set = storableSet();
   compare(asJson(old), asJson(now), { schema, removed, set });
   return { removed: managed(removed.build()), set: managed(set.build()) };
 }

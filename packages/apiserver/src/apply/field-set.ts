@@ -1,4 +1,5 @@
 import { isJsonObject, type JsonObject } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 
 /**
  * A path element in FieldsV1 notation: `f:NAME` for a field, `k:{...}` for a list item by its keys, `v:VALUE` for a set
@@ -33,11 +34,23 @@ export class FieldSet {
   }
 
   union(other: FieldSet): FieldSet {
-    if (other.isEmpty) return this;
-    if (this.isEmpty) return other;
-    const children = new Map(this.children);
-    for (const [element, child] of other.children) children.set(element, this.child(element).union(child));
-    return new FieldSet(new Set([...this.members, ...other.members]), children);
+    return FieldSet.unionOf([this, other]);
+  }
+
+  /** Takes linear time, whereas repeated calls of `union` copy the growing result. */
+  static unionOf(all: readonly FieldSet[]): FieldSet {
+    const sets = all.filter((set) => !set.isEmpty);
+    if (sets.length <= 1) return sets[0] ?? FieldSet.empty;
+    const members = new Set<PathElement>();
+    const children = new Map<PathElement, FieldSet[]>();
+    for (const set of sets) {
+      for (const element of set.members) members.add(element);
+      for (const [element, child] of set.children) getOrInsert(children, element, () => []).push(child);
+    }
+    return new FieldSet(
+      members,
+      nonEmpty(children, (_, below) => FieldSet.unionOf(below)),
+    );
   }
 
   difference(other: FieldSet): FieldSet {
@@ -50,6 +63,7 @@ export class FieldSet {
   }
 
   intersection(other: FieldSet): FieldSet {
+    if (other.isEmpty) return other;
     return filtered(
       this,
       (element) => other.members.has(element),
@@ -104,23 +118,33 @@ function nonEmpty<Child>(
 
 export class FieldSetBuilder {
   readonly #members = new Set<PathElement>();
-  readonly #children = new Map<PathElement, FieldSetBuilder>();
+  /** Created on demand, because most nodes are leaves. */
+  #children: Map<PathElement, FieldSetBuilder> | undefined;
+
+  readonly #onAdd: ((element: PathElement) => void) | undefined;
+
+  /** `onAdd` is called for each new member at any depth. */
+  constructor(onAdd?: (element: PathElement) => void) {
+    this.#onAdd = onAdd;
+  }
 
   add(element: PathElement): void {
+    if (!this.#members.has(element)) this.#onAdd?.(element);
     this.#members.add(element);
   }
 
   below(element: PathElement): FieldSetBuilder {
-    let child = this.#children.get(element);
-    if (child === undefined) this.#children.set(element, (child = new FieldSetBuilder()));
-    return child;
+    this.#children ??= new Map();
+    return getOrInsert(this.#children, element, () => new FieldSetBuilder(this.#onAdd));
   }
 
   /** The builder must not be used afterwards. */
   build(): FieldSet {
     return new FieldSet(
       this.#members,
-      nonEmpty(this.#children, (_, child) => child.build()),
+      this.#children === undefined
+        ? FieldSet.empty.children
+        : nonEmpty(this.#children, (_, child) => child.build()),
     );
   }
 }

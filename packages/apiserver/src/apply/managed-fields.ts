@@ -87,9 +87,13 @@ function bounded(entries: readonly ManagerEntry[]): ManagerEntry[] {
     ...last,
     manager: ancientManager,
     subresource: "",
-    fields: merged.reduce((set, { fields }) => set.union(fields), FieldSet.empty),
+    fields: FieldSet.unionOf(merged.map(({ fields }) => fields)),
   };
-  return [...entries.filter((entry) => !merged.includes(entry)), ancient];
+  return [
+    ...entries.filter(({ operation }) => operation !== "Update"),
+    ...updates.slice(merged.length),
+    ancient,
+  ];
 }
 
 function textOf(item: JsonObject, field: string): string {

@@ -84,14 +84,18 @@ export function partsOf(
  *
  * @throws StatusError 400.
  */
-export function checkDistinct(value: Json, schema: StructuralSchema | undefined, path: string): void {
+export function checkDistinct(
+  value: Json,
+  schema: StructuralSchema | undefined,
+  path: readonly PathElement[],
+): void {
   const parts = partsOf(value, schema);
   const seen = new Set<PathElement>();
   for (const [element, part, below] of parts) {
     if (seen.has(element))
-      throw badRequest(`${path === "" ? "." : path}: duplicate entries for key ${elementText(element)}`);
+      throw badRequest(`${pathText(path) || "."}: duplicate entries for key ${elementText(element)}`);
     seen.add(element);
-    checkDistinct(part, below, `${path}${elementText(element)}`);
+    if (typeof part === "object") checkDistinct(part, below, [...path, element]);
   }
 }
 

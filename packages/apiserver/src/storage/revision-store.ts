@@ -19,7 +19,7 @@ import {
 import { progressEveryMs, WatchCache } from "./watch-cache.ts";
 
 /** The maximum size of a value, comfortably above etcd's request size limit. */
-const valueBytesMax: number = 4 * 1_024 * 1_024;
+export const valueBytesMax: number = 4 * 1_024 * 1_024;
 
 export interface RevisionStoreOptions {
   readonly journal: Journal;
