@@ -90,6 +90,39 @@ test("an open watch does not prevent reusing a deleted namespace's name", async 
   await watch.ended;
 });
 
+const manyKeys = (length: number, prefix: string) =>
+  Object.fromEntries(Array.from({ length }, (_, index) => [`${prefix}${index}`, "!"]));
+
+for (const [name, spec, status, message] of [
+  ["null items", () => ({ tolerations: Array(250_001).fill(null) }), 400, /null items, it has over 250000/],
+  ["defaults", () => ({ containers: Array(40_000).fill({}) }), 413, /4194304 bytes .* its defaults/],
+  [
+    "managed fields",
+    () => ({
+      containers: [
+        {
+          name: "a",
+          image: "a",
+          env: Array.from({ length: 140_000 }, (_, index) => ({ name: `a${index}` })),
+        },
+      ],
+    }),
+    413,
+    /4194304 bytes .* its managedFields/,
+  ],
+  ["invalid labels", () => ({ nodeSelector: manyKeys(70_000, "!") }), 422, /and 139900 more/],
+] as const) {
+  test(`a Pod with too many ${name} is rejected`, async () => {
+    await using api = await TestApi.start();
+    const response = await api.post("/api/v1/namespaces/default/pods", {
+      metadata: { name: "a" },
+      spec: { containers: [{ name: "a", image: "a" }], ...spec() },
+    });
+    assert.equal(response.status, status);
+    assert.match(response.text, message);
+  });
+}
+
 const methods = fc.constantFrom("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "BREW");
 const segment = fc.constantFrom(
   "api",

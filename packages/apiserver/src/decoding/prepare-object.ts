@@ -2,6 +2,7 @@ import {
   badRequest,
   causesText,
   invalid,
+  requestEntityTooLarge,
   type StatusCause,
   validateDns1123Label,
   validateDns1123Subdomain,
@@ -16,6 +17,7 @@ import {
   type NameRule,
   type ServedResource,
 } from "../resource/definition.ts";
+import { valueBytesMax } from "../storage/revision-store.ts";
 import { decodeErrorPrefix } from "./decode-object.ts";
 
 /** Sets the server-owned fields of a defaulted object. `old` is undefined on create. Pure. */
@@ -34,6 +36,31 @@ export function defaultObject(resource: ServedResource, object: ApiObject): ApiO
   const pruned = schema.prune(asJson(object));
   const defaulted = asObject(custom ? schema.applyDefaults(pruned) : pruned);
   return rules.defaults?.(defaulted) ?? defaulted;
+}
+
+/**
+ * Defaults the object of a write. Defaults can multiply its size, so one that cannot be stored is refused before
+ * admission, field management and validation. If `old` is too large as well, the write may be about to delete it.
+ *
+ * @throws StatusError 413.
+ */
+export function defaultWithinLimit(resource: ServedResource, object: ApiObject, old?: ApiObject): ApiObject {
+  const defaulted = defaultObject(resource, object);
+  if (bytesLeft(defaulted, valueBytesMax) >= 0 || bytesLeft(old, valueBytesMax) < 0) return defaulted;
+  throw requestEntityTooLarge(
+    `limit is ${valueBytesMax} bytes for an object with its defaults; split the object`,
+  );
+}
+
+/** Subtracts a low estimate of a value's size in JSON, and stops below zero. `managedFields` are not final yet. */
+function bytesLeft(value: unknown, bytes: number): number {
+  if (typeof value === "string") return bytes - value.length - 2;
+  let left = bytes - 1;
+  if (typeof value !== "object" || value === null || left < 0) return left;
+  if (Array.isArray(value)) return value.reduce((rest: number, item) => bytesLeft(item, rest - 1), left);
+  for (const key in value)
+    if (key !== "managedFields") left = bytesLeft((value as ApiObject)[key], left - key.length - 4);
+  return left;
 }
 
 /**

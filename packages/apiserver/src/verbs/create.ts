@@ -18,7 +18,12 @@ import { readCore } from "../admission/stored-objects.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { ApiContext } from "../context/api-context.ts";
 import { checkFields, objectOfBody } from "../decoding/decode-object.ts";
-import { checkTypes, completeObject, defaultObject, validateObject } from "../decoding/prepare-object.ts";
+import {
+  checkTypes,
+  completeObject,
+  defaultWithinLimit,
+  validateObject,
+} from "../decoding/prepare-object.ts";
 import { parseWriteOptions } from "../decoding/write-options.ts";
 import { extended } from "../extended.ts";
 import type { ApiRequest } from "../http/api-request.ts";
@@ -93,7 +98,7 @@ export async function createObject(
   let generated = false;
   for (let attempt = 0; attempt < (generated ? generateAttemptsMax : 1); attempt++) {
     const created = await admit(context, attributes, async (admission) => {
-      const mutated = await admission.mutate(step.object, (given) => defaultObject(resource, given));
+      const mutated = await admission.mutate(step.object, (given) => defaultWithinLimit(resource, given));
       generated = mutated.metadata.name === undefined;
       lastName = nameOf(context, resource, mutated);
       const object = await newObject(context, resource, { admission, mutated, name: lastName, ...step });
@@ -134,12 +139,12 @@ async function newObject(
   const identity = { name, uid: context.runtime.random.uuid(), creationTimestamp: time };
   const prepared = prepareNew(resource, mutated, identity);
   let object = await admission.allocate(completeObject(resource, prepared, undefined));
+  validateObject(resource, object, { old: undefined });
   if (manager !== undefined) {
     // The manager does not own the fields that admission plugins or the server set.
     const sent = mutated === step.object ? prepared : prepareNew(resource, step.object, identity);
     object = withManagedFieldsOf(object, recordUpdate(resource, sent, { old: undefined, manager, time }));
   }
-  validateObject(resource, object, { old: undefined });
   await admission.validate(object);
   return object;
 }
@@ -163,7 +168,7 @@ function prepareNew(resource: ServedResource, object: ApiObject, identity: Objec
   );
   const keepsStatus =
     status !== undefined && (!version.hasStatus || definition.rules.createsWithStatus === true);
-  return defaultObject(resource, asObject({ ...(keepsStatus ? object : specified), metadata }));
+  return defaultWithinLimit(resource, asObject({ ...(keepsStatus ? object : specified), metadata }));
 }
 
 /** Checks that the namespace exists and is not terminating (API concepts, "Namespaces"). */

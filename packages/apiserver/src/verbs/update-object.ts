@@ -12,7 +12,12 @@ import {
 import { type Admission, admit } from "../admission/admit.ts";
 import { recordUpdate } from "../apply/record-update.ts";
 import type { ApiContext } from "../context/api-context.ts";
-import { checkTypes, completeObject, defaultObject, validateObject } from "../decoding/prepare-object.ts";
+import {
+  checkTypes,
+  completeObject,
+  defaultWithinLimit,
+  validateObject,
+} from "../decoding/prepare-object.ts";
 import { extended } from "../extended.ts";
 import type { Warnings } from "../http/warnings.ts";
 import { needsMigration } from "../objects/conversion.ts";
@@ -100,13 +105,15 @@ async function attemptUpdate(
   const prepare = (given: ApiObject): ApiObject => {
     const wanted = view?.applyTo(old, given) ?? given;
     checkPreconditions(resource, wanted, { old, needsVersion: step.needsVersion === true });
-    return defaultObject(resource, combine(resource, wanted, { old, target }));
+    return defaultWithinLimit(resource, combine(resource, wanted, { old, target }), old);
   };
 
   const wanted = step.change(view?.of(old) ?? old);
   if (view === undefined) checkTypes(resource, wanted, { old, patched: step.needsVersion !== true });
   const sent = prepare(wanted);
-  const mutated = await admission.mutate(wanted, (given) => (view ? given : defaultObject(resource, given)));
+  const mutated = await admission.mutate(wanted, (given) =>
+    view ? given : defaultWithinLimit(resource, given, old),
+  );
   const completed = completeObject(resource, mutated === wanted ? sent : prepare(mutated), old);
   const allocated = await admission.allocate(completed);
   let next = withGeneration(resource, allocated, old);

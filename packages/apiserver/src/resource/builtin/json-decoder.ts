@@ -1,4 +1,5 @@
 import {
+  badRequest,
   isJsonArray,
   isJsonObject,
   type Json,
@@ -9,6 +10,7 @@ import {
 } from "@meridian/kube";
 import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
 import { getOrInsert } from "@meridian/runtime/internal";
+import { collectionsMax, tooManyCollections } from "../../json/json-text.ts";
 import { scalars } from "./scalars.ts";
 
 /** The result of `decodeMessage`. */
@@ -41,7 +43,7 @@ const furtherError: StatusCause = { reason: "FieldValueTypeInvalid" };
 
 const cleanResults = new WeakMap<
   JsonObject,
-  { readonly message: MessageDescription; readonly result: Json }
+  { readonly field: FieldDescription; readonly result: Json | undefined }
 >();
 
 class JsonDecoder {
@@ -49,6 +51,8 @@ class JsonDecoder {
   readonly typeErrors: StatusCause[] = [];
   readonly #path: (string | number)[] = [];
   readonly #keepUnknown: boolean;
+  #objectItems = 0;
+  #hasNullObject = false;
 
   constructor(keepUnknown: boolean) {
     this.#keepUnknown = keepUnknown;
@@ -72,7 +76,10 @@ class JsonDecoder {
       } else if (name === "managedFields" && this.#path.length === 2 && given !== null) {
         result[name] = given; // The field manager checks them, and an empty list has a meaning.
       } else if (given !== null) {
-        const decoded = this.#field(field, given);
+        const decoded =
+          this.#path.length === 1 && isJsonObject(given)
+            ? this.#topLevel(field, given)
+            : this.#field(field, given);
         if (decoded !== undefined) result[name] = decoded;
       }
       this.#path.pop();
@@ -99,6 +106,12 @@ class JsonDecoder {
   }
 
   #element(type: FieldDescription["type"], value: Json, key: string | number): Json {
+    // A null item becomes an object that the parser did not count. Stored objects are read with `keepUnknown`.
+    if (typeof type !== "string" && !this.#keepUnknown) {
+      this.#hasNullObject ||= value === null;
+      if (++this.#objectItems > collectionsMax && this.#hasNullObject)
+        throw badRequest(`cannot decode the object: including null items, ${tooManyCollections}`);
+    }
     if (value === null) return type === "bytes" ? "" : zeroOf(type);
     this.#path.push(key);
     const decoded = this.#value(type, value);
@@ -107,21 +120,17 @@ class JsonDecoder {
   }
 
   #value(type: FieldDescription["type"], value: Json): Json {
-    if (typeof type !== "string")
-      return this.#path.length === 1 && isJsonObject(value)
-        ? this.#topLevel(type, value)
-        : this.message(type, value);
+    if (typeof type !== "string") return this.message(type, value);
     const canonical = scalars[type].canonical(value);
     return canonical === undefined ? this.#mistyped(value, scalars[type].expected) : canonical;
   }
 
   /** A write decodes its object several times, usually with the same `spec`, so a result without problems is reused. */
-  #topLevel(message: MessageDescription, value: JsonObject): Json {
+  #topLevel(field: FieldDescription, value: JsonObject): Json | undefined {
     const known = cleanResults.get(value);
-    if (known?.message === message) return known.result;
-    const result = this.message(message, value);
-    if (this.unknownFields.length + this.typeErrors.length === 0)
-      cleanResults.set(value, { message, result });
+    if (known?.field === field) return known.result;
+    const result = this.#field(field, value);
+    if (this.unknownFields.length + this.typeErrors.length === 0) cleanResults.set(value, { field, result });
     return result;
   }
 
