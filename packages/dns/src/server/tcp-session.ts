@@ -12,6 +12,7 @@ import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";
 import { ProxyHeader, proxyHeaderOctetsMax } from "./proxy-header.ts";
 import type { TcpOutput } from "./tcp-output.ts";
+import type { TcpSlices } from "./tcp-slices.ts";
 
 /** Limit on concurrent deferred requests per connection. Reading pauses at the limit. */
 const requestsMax = 8;
@@ -21,6 +22,7 @@ export interface TcpSessionHost {
   /** Answers what `answer` defers. */
   readonly requests: () => RequestPipeline | undefined;
   readonly output: TcpOutput;
+  readonly slices: TcpSlices;
   readonly monotonicMs: () => number;
   readonly log: Logger;
   /** A longer message resets the connection. */
@@ -40,7 +42,7 @@ export interface TcpSessionOptions {
 }
 
 /**
- * One TCP or TLS connection. The queries of one read are answered in order, with one write. Deferred requests are
+ * One TCP or TLS connection. The queries of one read are answered in order, with one write per time slice. Deferred requests are
  * answered out of order, when they are ready (RFC 7766 §7).
  *
  * Reading pauses while the client does not read its responses, so at most one batch and one response are queued.
@@ -70,6 +72,7 @@ export class TcpSession implements StreamSink {
   #firstOctet = -1;
   /** Input that was received but not yet processed when reading paused. */
   #unprocessed: Uint8Array | undefined;
+  #awaitsSlice = false;
   #requests = 0;
   #abort: AbortController | undefined;
   #onDrain: (() => void)[] = [];
@@ -91,9 +94,9 @@ export class TcpSession implements StreamSink {
     if (transport === "tls" && !this.proxied) connection.secure(new Uint8Array());
   }
 
-  /** Whether a deferred request is in progress, in which case the connection is not idle. */
+  /** Whether a request is waiting or in progress, in which case the connection is not idle. */
   get busy(): boolean {
-    return this.#requests > 0;
+    return this.#requests > 0 || this.#awaitsSlice;
   }
 
   onOctets(octets: Uint8Array): void {
@@ -155,11 +158,16 @@ export class TcpSession implements StreamSink {
 
   /** Answers every query that this chunk completes. */
   #read(octets: Uint8Array): void {
-    const { output } = this.#host;
+    const { output, slices } = this.#host;
     const countBefore = this.queryCount;
     const { length } = octets;
     let at = 0;
+    slices.begin();
     while (at < length) {
+      if (slices.isSpent) {
+        this.#waitForSlice(octets.slice(at));
+        break;
+      }
       if (this.#partial === undefined && this.#firstOctet < 0 && at + 1 < length) {
         // Fast path: most queries arrive in one read, and are answered without copying.
         const frameLength = (octets[at]! << 8) | octets[at + 1]!;
@@ -176,6 +184,7 @@ export class TcpSession implements StreamSink {
         if (at < 0) return this.#resetRead();
       }
       if (output.full) this.#flush();
+      slices.count();
       if (this.#mustWait) {
         if (at < length) this.#unprocessed = octets.slice(at);
         this.#connection.pause();
@@ -190,8 +199,18 @@ export class TcpSession implements StreamSink {
     if (this.queryCount >= this.#host.questionsMax) this.drain();
   }
 
+  #waitForSlice(unprocessed: Uint8Array): void {
+    this.#unprocessed = unprocessed;
+    this.#awaitsSlice = true;
+    this.#connection.pause();
+    this.#host.slices.wait(() => {
+      this.#awaitsSlice = false;
+      this.#resumeReading();
+    });
+  }
+
   get #mustWait(): boolean {
-    return this.congestedSinceMs !== undefined || this.#requests >= requestsMax;
+    return this.#awaitsSlice || this.congestedSinceMs !== undefined || this.#requests >= requestsMax;
   }
 
   #isBadLength(length: number): boolean {

@@ -3,6 +3,7 @@ import type { RequestPipeline } from "./dns-request.ts";
 import type { ProxySources } from "./proxy-sources.ts";
 import { TcpOutput } from "./tcp-output.ts";
 import { TcpSession, type TcpSessionHost } from "./tcp-session.ts";
+import { TcpSlices } from "./tcp-slices.ts";
 
 /** Timeout for the first query of a connection. */
 const firstQueryTimeoutMs = 8_000;
@@ -91,6 +92,7 @@ export class TcpSessions {
       answer: options.answer,
       requests: options.requests,
       output: new TcpOutput(),
+      slices: new TcpSlices(runtime.clock),
       monotonicMs: () => runtime.clock.monotonicMs(),
       log: runtime.log,
       frameOctetsMax: limits.questionOctetsMax ?? 16 * 1024,
