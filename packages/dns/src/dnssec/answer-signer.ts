@@ -1,6 +1,7 @@
 import type { Clock } from "@meridian/runtime";
 import { headerOctets, rcode } from "../message/header.ts";
 import {
+  typeAny,
   typeCname,
   typeDs,
   typeNs,
@@ -32,11 +33,11 @@ import { isKeySet, type RecordSigner } from "./record-signer.ts";
 /** Per-thread limits on the memory and CPU used for online signing. */
 export interface AnswerSignerOptions {
   readonly clock: Clock;
-  /** Size limit of the signature cache in bytes. A quarter is reserved for denial of existence. Default 16 MiB. */
+  /** Size limit of the signature cache in bytes. A quarter is reserved for denials, wildcards and ANY. Default 16 MiB. */
   readonly cacheOctetsMax?: number;
   /**
    * Limit on new signatures per second, applied to UDP and TCP separately. Denial of existence has its own limit of
-   * half this rate. Default 4,000.
+   * half this rate, and wildcard and ANY answers have one of the full rate. Default 4,000.
    */
   readonly signaturesPerSecond?: number;
 }
@@ -54,6 +55,7 @@ export interface SigningCounters {
 interface Budgets {
   readonly sets: SignBudget;
   readonly denials: SignBudget;
+  readonly bulk: SignBudget;
 }
 
 /**
@@ -70,7 +72,8 @@ export class AnswerSigner {
   readonly counters: SigningCounters = { made: 0, reused: 0, refused: 0 };
   readonly #clock: Clock;
   readonly #sets: SignatureCache;
-  readonly #denials: SignatureCache;
+  /** For signatures of which clients can cause any number. */
+  readonly #transient: SignatureCache;
   readonly #udp: Budgets;
   readonly #tcp: Budgets;
   readonly #canonical = new CanonicalSet();
@@ -78,6 +81,9 @@ export class AnswerSigner {
   #budgets: Budgets;
   #now = 0;
   #refused = false;
+  #limit = 0;
+  /** Set for wildcard and ANY answers, with which a few queries could evict the signatures of all other names. */
+  #isBulk = false;
 
   constructor({
     clock,
@@ -86,10 +92,11 @@ export class AnswerSigner {
   }: AnswerSignerOptions) {
     this.#clock = clock;
     this.#sets = new SignatureCache((cacheOctetsMax * 3) / 4);
-    this.#denials = new SignatureCache(cacheOctetsMax / 4);
+    this.#transient = new SignatureCache(cacheOctetsMax / 4);
     const budgets = (): Budgets => ({
       sets: new SignBudget(signaturesPerSecond),
       denials: new SignBudget(signaturesPerSecond / 2),
+      bulk: new SignBudget(signaturesPerSecond),
     });
     this.#udp = budgets();
     this.#tcp = budgets();
@@ -98,7 +105,7 @@ export class AnswerSigner {
 
   /** Approximate size of the signature caches in bytes. */
   get cacheOctets(): number {
-    return this.#sets.octets + this.#denials.octets;
+    return this.#sets.octets + this.#transient.octets;
   }
 
   /**
@@ -110,6 +117,8 @@ export class AnswerSigner {
     this.#budgets = context.overTcp ? this.#tcp : this.#udp;
     this.#now = wallSeconds(this.#clock);
     this.#refused = false;
+    this.#limit = answer.limit;
+    this.#isBulk = answer.answers > 0 && (context.usedWildcard === true || context.type === typeAny);
     const { output } = answer;
     const parts = readParts(answer, skipName(output, headerOctets) + 4);
     const counts = this.#write(answer, parts, context);
@@ -232,8 +241,9 @@ export class AnswerSigner {
     return this.#writeSignatures(ownerAt, zone);
   }
 
-  /** Adds the signatures of the RRset in `#canonical` and returns their number. */
+  /** Adds the signatures of the RRset in `#canonical`, unless the message is already too large. Returns their number. */
   #writeSignatures(ownerAt: number, { records }: OnlineSigner): number {
+    if (this.#message.at > this.#limit) return 0;
     const { ttl } = this.#canonical;
     const signatures = this.#signatures(records);
     for (const rdata of signatures) this.#message.writeRecord(ownerAt, { type: typeRrsig, ttl, rdata });
@@ -245,8 +255,8 @@ export class AnswerSigner {
     const set = this.#canonical;
     set.finish();
     const isDenial = set.type === typeNsec;
-    const cache = isDenial ? this.#denials : this.#sets;
-    const budget = isDenial ? this.#budgets.denials : this.#budgets.sets;
+    const cache = isDenial || this.#isBulk ? this.#transient : this.#sets;
+    const budget = this.#budgets[isDenial ? "denials" : this.#isBulk ? "bulk" : "sets"];
     const now = this.#now;
     const cached = cache.find(set, signer);
     if (cached !== undefined && signer.isFresh(cached, now)) {

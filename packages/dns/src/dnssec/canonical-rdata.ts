@@ -1,4 +1,4 @@
-import { skipName } from "../message/wire-name.ts";
+import { pointersMax, skipName } from "../message/wire-name.ts";
 import { nameOctetsMax } from "../name/name.ts";
 
 /** Locates the names in RDATA: skip `octets` octets and `strings` character strings, then read `names` names. */
@@ -86,13 +86,13 @@ export interface Target {
  */
 export function writeFoldedName(message: Uint8Array, at: number, { target, to }: Target): number {
   let from = at;
+  let pointers = 0;
   let written = to;
   for (const limit = to + nameOctetsMax; written < limit;) {
     const length = message[from]!;
     if (length >= 0xc0) {
-      const pointer = ((length & 0x3f) << 8) | message[from + 1]!;
-      if (pointer >= from) break;
-      from = pointer;
+      if (++pointers > pointersMax) break;
+      from = ((length & 0x3f) << 8) | message[from + 1]!;
       continue;
     }
     target[written++] = length;

@@ -1,3 +1,4 @@
+import { concatenate } from "../message/octets.ts";
 import { composeTypeBitmap } from "../message/rdata-field.ts";
 import { nameOctetsMax, type Name } from "../name/name.ts";
 
@@ -37,5 +38,5 @@ function incrementLabel(name: Name): Name {
 
 /** Builds NSEC RDATA (RFC 4034 §4.1) that lists the types at `owner` and covers no other name. */
 export function composeNsec(owner: Name, types: Iterable<number>): Uint8Array {
-  return Uint8Array.of(...successorName(owner), ...composeTypeBitmap(types));
+  return concatenate([successorName(owner), new Uint8Array(composeTypeBitmap(types))]);
 }

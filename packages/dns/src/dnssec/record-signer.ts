@@ -17,6 +17,8 @@ import {
 
 const backdateSeconds = 3_600;
 const hourSeconds = 3_600;
+/** Keeps the expiration within the range of serial number arithmetic (RFC 4034 §3.1.5). */
+const coveredTtlMax = 365 * 86_400;
 const signatureOctets = 64;
 
 export interface SignatureLifetime {
@@ -68,7 +70,7 @@ export class RecordSigner {
   sign(set: CanonicalSet, now: number): SignedSet {
     this.#choose(now);
     const keys = isKeySet(set.type) ? this.#setKeys : this.#dataKeys;
-    const lifetime = Math.max(this.#lifetimeSeconds, 2 * set.ttl + hourSeconds);
+    const lifetime = Math.max(this.#lifetimeSeconds, 2 * Math.min(set.ttl, coveredTtlMax) + hourSeconds);
     const inception = now - backdateSeconds;
     // Derive the jitter from the content, so that expirations are spread out but equal across threads.
     const jitter = (((set.hash >>> 0) % 1024) / 1024) * (lifetime / 10);

@@ -4,7 +4,7 @@ import { headerOctets } from "./header.ts";
 import type { OctetReader, OctetWriter } from "./octets.ts";
 
 /** A name has at most 127 labels. Without a limit, every record could follow one chain of thousands of pointers. */
-const pointersMax = 128;
+export const pointersMax = 128;
 
 /**
  * Reads a name, following compression pointers, and advances the reader past it.

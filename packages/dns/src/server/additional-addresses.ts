@@ -3,17 +3,20 @@ import { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
 import { topmostCutOrDname } from "../zone/zone-cuts.ts";
-import { header, node as nodeWord, setFlag } from "../zone/zone-layout.ts";
+import { header, node as nodeWord, set as setWord, setFlag } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
 
 /** More targets than fit in a message. */
 const targetsMax = 8_192;
+/** Limits the addresses that are read for optional records. A policy can read thousands to select one. */
+const addressesMax = 8_192;
 
 /** Adds in-zone addresses of the names in a response's RDATA to the additional section. Does not allocate. */
 export class AdditionalAddresses {
   readonly #response: Response;
   readonly #target: LookupName;
+  #addressesRead = 0;
 
   constructor(response: Response, seed: number) {
     this.#response = response;
@@ -26,7 +29,8 @@ export class AdditionalAddresses {
     const target = this.#target;
     let at = targetsAt(words, set);
     const count = Math.min(words[at++]!, targetsMax);
-    for (let index = 0; index < count; index++) {
+    this.#addressesRead = 0;
+    for (let index = 0; index < count && this.#addressesRead < addressesMax; index++) {
       const nameAt = base + (words[at]! & 0xffff);
       at = this.#readTarget(view, at);
       if (!isInZone(view, target)) continue;
@@ -61,7 +65,8 @@ export class AdditionalAddresses {
     let isWhole = true;
     const count = Math.min(words[at++]!, targetsMax);
     const written = this.#response.written;
-    for (let index = 0; index < count; index++) {
+    this.#addressesRead = 0;
+    for (let index = 0; index < count && (isRequired || this.#addressesRead < addressesMax); index++) {
       const nameAt = base + (words[at]! & 0xffff);
       at = this.#readTarget(view, at);
       if (view.isAbove(owner, target) !== isRequired || !isInZone(view, target)) continue;
@@ -111,6 +116,7 @@ export class AdditionalAddresses {
   /** Omits a `split` set, so that the resolver queries it and caches it with its own scope. Glue cannot be omitted. */
   #find(view: ZoneView, content: number, type: number): number {
     const set = view.findSet(content, type);
+    if (set !== 0) this.#addressesRead += view.words[set + setWord.extent]! >>> 16;
     return set !== 0 && (view.words[set]! & setFlag.split) !== 0 && this.#response.outcome !== "referral"
       ? 0
       : set;

@@ -36,6 +36,7 @@ export class AnswerSigning {
       type: 0,
       compactOk: false,
       overTcp: false,
+      usedWildcard: false,
       signerOf: (owner, type) => this.#signerOf(owner, type),
     };
   }
@@ -70,11 +71,14 @@ export class AnswerSigning {
     response.signed = true;
     // A partial RRset cannot be signed.
     response.partial = false;
+    // The signer would find that out only after sorting the whole set.
+    if (lookup.dsOctets > response.limit) response.overflow();
     if (response.truncated) return;
     const context = this.#context;
     context.type = query.type;
     context.compactOk = query.compactOk;
     context.overTcp = limits.overTcp;
+    context.usedWildcard = lookup.usedWildcard;
     signer.sign(response, context);
     read.signerOfOtherKind(signer)?.sign(response, context);
   }

@@ -58,6 +58,9 @@ export class Lookup {
   limitHash = 0;
   /** Whether the name is in a zone, and is not one of its `ReservedNames`. */
   isClientName = false;
+  usedWildcard = false;
+  /** The size of the DS RRset that signing would add to a referral. */
+  dsOctets = 0;
 
   constructor({
     zones,
@@ -88,6 +91,8 @@ export class Lookup {
     this.limitClass = responseClass.positive;
     this.limitHash = 0;
     this.isClientName = false;
+    this.usedWildcard = false;
+    this.dsOctets = 0;
   }
 
   /**
@@ -147,6 +152,7 @@ export class Lookup {
         response.outcome = "nxdomain";
         return this.#writeSoa(view, responseClass.nxdomain);
       }
+      this.usedWildcard = true;
       this.limitClass = responseClass.wildcard;
       this.limitHash = name.hashes[encloser.label]!;
     }
@@ -246,7 +252,10 @@ export class Lookup {
     if (response.answers === 0) response.authoritative = false;
     response.ownerAt = response.locate(chain.nameAt, label);
     response.originAt = chain.originAt(view);
-    const cut = view.findSet(words[owner + nodeWord.content]!, typeNs);
+    const content = words[owner + nodeWord.content]!;
+    const ds = view.signer === undefined ? 0 : view.findSet(content, typeDs);
+    if (ds !== 0) this.dsOctets = words[ds + setWord.extent]! & 0xffff;
+    const cut = view.findSet(content, typeNs);
     const base = cut === 0 ? -1 : response.write(view, cut, "authority");
     if (base < 0) return response.overflow();
     if ((words[response.written]! & setFlag.targets) === 0) return false;

@@ -333,15 +333,17 @@ export class Response implements UnsignedAnswer {
 
   /** Writes the records that a `geo` or `weightedOrder` policy selects, in its order. */
   #writeOrdered(view: ZoneView, set: number, section: Section): number {
-    const order = this.#order;
-    order.arrange(view, set);
-    this.#countDraw(order.drawnTag);
-    const { indexes, count } = order;
     const { octets, words } = view;
     const { output, at } = this;
     const bodyAt = (set + setWord.body) * 4;
     const total = words[set + setWord.extent]! >>> 16;
     const bodyLength = words[set + setWord.extent]! & 0xffff;
+    // Ordering many groups is slow, and keeps every record.
+    if ((words[set]! & setFlag.geo) === 0 && at + bodyLength > this.limit) return -1;
+    const order = this.#order;
+    order.arrange(view, set);
+    this.#countDraw(order.drawnTag);
+    const { indexes, count } = order;
     const target = this.#output;
     let end = at;
     for (let index = 0; index < count; index++) {

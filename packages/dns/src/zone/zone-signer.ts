@@ -31,6 +31,8 @@ export interface SigningContext {
   /** The CO flag: the client accepts NXDOMAIN with compact denial (RFC 9824 §5.1). */
   readonly compactOk: boolean;
   readonly overTcp: boolean;
+  /** Whether a name in the response matched a wildcard. */
+  readonly usedWildcard?: boolean;
   /** Returns the signer of the zone that a record in the response belongs to, or `undefined` if it is unsigned. */
   signerOf(owner: Name, type: number): ZoneSigner | undefined;
 }
