@@ -255,3 +255,21 @@ test("no body for a known kind causes an internal error", async () => {
     { numRuns: 500 },
   );
 });
+
+test("a JSON patch cannot nest an object past the depth limit", async () => {
+  await using api = await TestApi.start();
+  const value = JSON.parse(`${'{"a":'.repeat(200)}1${"}".repeat(200)}`);
+  for (const length of [2, 60]) {
+    const operations = Array.from({ length }, (_, index) => ({
+      op: "add",
+      path: "/a".repeat(1 + 200 * index),
+      value,
+    }));
+    const { status, text } = await api.request("PATCH", "/api/v1/namespaces/default", {
+      body: JSON.stringify(operations),
+      contentType: "application/json-patch+json",
+    });
+    assert.equal(status, 400);
+    assert.match(text, /nested deeper than 250 levels/);
+  }
+});

@@ -14,7 +14,7 @@ export interface DecodedJson {
 }
 
 /** The maximum nesting depth. Recursive code elsewhere relies on this limit. */
-const depthMax = 250;
+export const depthMax = 250;
 /** An empty object takes three bytes of a request, and hundreds once it is decoded and has its defaults. */
 export const collectionsMax = 250_000;
 export const tooManyCollections: string = `it has over ${collectionsMax} objects and arrays; split it into several resources`;

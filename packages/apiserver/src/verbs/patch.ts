@@ -18,7 +18,7 @@ import { parseWriteOptions, type WriteOptions } from "../decoding/write-options.
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeJsonText, decodeYamlText } from "../http/body.ts";
 import { parseMediaType } from "../http/media-type.ts";
-import type { DecodedJson } from "../json/json-text.ts";
+import { depthMax, type DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import { respondObject } from "./respond-object.ts";
 import { serveApply } from "./serve-apply.ts";
@@ -93,12 +93,27 @@ function applyPatch(resource: ServedResource, { current, patch, type }: PatchSte
   const change = patch.value as Json;
   switch (type) {
     case "json":
-      return applyJsonPatch(target, change);
+      return withinDepthLimit(applyJsonPatch(target, change), target);
     case "merge":
       return applyMergePatch(target, change);
     case "strategic":
       return applyStrategicMergePatch(target, change, resource.version.schema.schema);
   }
+}
+
+/** The operations of a JSON patch can nest values inside each other, which the limit for bodies does not see. */
+function withinDepthLimit(result: Json, target: Json): Json {
+  const depth = depthOf(result);
+  if (depth <= depthMax || depth <= depthOf(target)) return result;
+  throw badRequest(`the patched object is nested deeper than ${depthMax} levels; use fewer levels`);
+}
+
+function depthOf(value: Json): number {
+  const isCollection = (each: unknown): each is object => typeof each === "object" && each !== null;
+  let depth = 0;
+  for (let level: object[] = isCollection(value) ? [value] : []; level.length > 0; depth++)
+    level = level.flatMap((each) => Object.values(each).filter(isCollection));
+  return depth;
 }
 
 /** Applies `fieldValidation`: finds unknown fields in the patched object and duplicate fields in the patch. */

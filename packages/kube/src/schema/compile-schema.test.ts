@@ -361,3 +361,11 @@ test("list-map items are distinguished by a key named __proto__", () => {
   const compiled = compileSchema({ type: "object", properties: { list } });
   assert.deepEqual(compiled.validate({ list: [{ ["__proto__"]: "a" }, { ["__proto__"]: "b" }] }), []);
 });
+
+test("more errors than fit on the stack are returned", () => {
+  const list = compileSchema({
+    type: "object",
+    properties: { x: { type: "array", items: { type: "string" } } },
+  });
+  assert.equal(list.validate({ x: Array(150_000).fill(1) }).length, 150_000);
+});

@@ -28,7 +28,7 @@ export function validateJunctors(
     const results = node.anyOf.map(check);
     if (results.every((failures) => failures.length > 0)) {
       junctorFailed("validate at least one schema (anyOf)");
-      causes.push(...closest(results));
+      for (const cause of closest(results)) causes.push(cause);
     }
   }
   if (node.oneOf.length > 0) {
@@ -36,7 +36,7 @@ export function validateJunctors(
     const valid = results.filter((failures) => failures.length === 0).length;
     if (valid === 0) {
       junctorFailed("validate one and only one schema (oneOf). Found none valid");
-      causes.push(...closest(results));
+      for (const cause of closest(results)) causes.push(cause);
     } else if (valid > 1) {
       junctorFailed(`validate one and only one schema (oneOf). Found ${valid} valid alternatives`);
     }
@@ -46,7 +46,7 @@ export function validateJunctors(
     const valid = results.filter((failures) => failures.length === 0).length;
     if (valid < results.length) {
       junctorFailed(`validate all the schemas (allOf)${valid === 0 ? ". None validated" : ""}`);
-      causes.push(...results.flat());
+      for (const cause of results.flat()) causes.push(cause);
     }
   }
   if (node.not !== undefined && check(node.not).length === 0) {

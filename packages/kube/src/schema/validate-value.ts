@@ -99,7 +99,8 @@ function validateItems(items: readonly Json[], node: SchemaNode, context: ValueC
     const itemNode = node.items;
     const correlated = correlatedItems(old, node.schema);
     items.forEach((item, index) => {
-      causes.push(...validateValue(item, itemNode, { path: `${path}[${index}]`, old: correlated(item) }));
+      for (const cause of validateValue(item, itemNode, { path: `${path}[${index}]`, old: correlated(item) }))
+        causes.push(cause);
     });
   }
   if (maxItems !== undefined && items.length > maxItems) causes.push(tooMany(path, items.length, maxItems));
@@ -129,7 +130,7 @@ function validateFields(object: JsonObject, node: SchemaNode, context: ValueCont
     const child = fieldNode(node, name);
     if (child !== undefined) {
       const fieldContext = { path: at(name), old: ownField(oldObject, name) };
-      causes.push(...validateValue(object[name] ?? null, child, fieldContext));
+      for (const cause of validateValue(object[name] ?? null, child, fieldContext)) causes.push(cause);
     } else if (node.additional === "nothing") {
       causes.push(invalidValue(at(name), "", `${at(name)} in body is a forbidden property`));
     }

@@ -26,7 +26,7 @@ export function validateRules(
   if (value === null || meter.exhausted) return [];
   const causes = validateOwnRules(value, rules, { ...context, meter });
   const below = (child: Json, childRules: RuleNode, at: ValueContext): void => {
-    causes.push(...validateRules(child, childRules, { ...at, meter }));
+    for (const cause of validateRules(child, childRules, { ...at, meter })) causes.push(cause);
   };
   if (isJsonArray(value)) {
     const itemRules = rules.items;
