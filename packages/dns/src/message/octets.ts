@@ -112,6 +112,11 @@ export class OctetReader {
     return view;
   }
 
+  skip(count: number): void {
+    this.#need(count);
+    this.at += count;
+  }
+
   rest(): Uint8Array {
     return this.take(this.remaining);
   }

@@ -28,7 +28,9 @@ export interface RdataParser {
 
 /** Converts one field of RDATA in both directions. */
 export interface RdataField extends RdataParser {
-  toText(reader: OctetReader): string;
+  readonly toText: (reader: OctetReader) => string;
+  /** Validates and skips the field. Set where `toText`, which does both, is slow for large values. */
+  readonly skip?: (reader: OctetReader) => void;
   /** Set for name fields. Only the types of RFC 1035 may use name compression (RFC 3597 §4). */
   readonly name?: "compressible" | "plain";
   /** Set if an empty value has no presentation format that `fromText` accepts, as with digests, keys and signatures. */
@@ -74,12 +76,17 @@ export const characterStrings: RdataField = {
     for (const { text } of words.rest()) writeString(text, writer);
   },
   toText: quotedStringsToText,
+  skip(reader) {
+    do reader.skip(reader.uint8());
+    while (reader.remaining > 0);
+  },
 };
 
 /** The rest of the RDATA as one quoted string, such as a CAA value or a URI target. */
 export const longText: RdataField = {
   fromText: (words, writer) => writer.octets(octetsFromText(words.next("a string").text)),
   toText: (reader) => octetsToQuotedText(reader.rest()),
+  skip: (reader) => reader.skip(reader.remaining),
 };
 
 /** A CAA tag: letters and digits with a length octet, never quoted (RFC 8659 §4.1). */
@@ -107,6 +114,7 @@ export const hexRest: RdataField = {
   fromText: (words, writer) =>
     writer.octets(octetsFromHex(joinTokens([words.next("hexadecimal data"), ...words.rest()]))),
   toText: (reader) => octetsToHex(reader.rest()),
+  skip: (reader) => reader.skip(reader.remaining),
   needsText: true,
 };
 
@@ -115,6 +123,7 @@ export const base64Rest: RdataField = {
   fromText: (words, writer) =>
     writer.octets(octetsFromBase64(joinTokens([words.next("base64 data"), ...words.rest()]))),
   toText: (reader) => octetsToBase64(reader.rest()),
+  skip: (reader) => reader.skip(reader.remaining),
   needsText: true,
 };
 
@@ -146,26 +155,33 @@ export const typeBitmap: RdataField = {
   },
   toText(reader) {
     const types: string[] = [];
-    let last = -1;
-    while (reader.remaining > 0) {
-      const window = reader.uint8();
-      const length = reader.uint8();
-      if (window <= last || length === 0 || length > 32)
-        throw new DnsError(
-          "BadMessage",
-          `invalid type bitmap: window ${window} (${length} bytes) is out of order or has an invalid length`,
-        );
-      last = window;
-      const bits = reader.take(length);
-      if (bits.at(-1) === 0)
-        throw new DnsError("BadMessage", `invalid type bitmap: window ${window} ends with a zero byte`);
+    readWindows(reader, (window, bits) => {
       for (let bit = 0; bit < bits.length * 8; bit++) {
         if ((bits[bit >>> 3]! & (0x80 >>> (bit & 7))) !== 0) types.push(typeToText((window << 8) | bit));
       }
-    }
+    });
     return types.join(" ");
   },
+  skip: readWindows,
 };
+
+function readWindows(reader: OctetReader, onWindow?: (window: number, bits: Uint8Array) => void): void {
+  let last = -1;
+  while (reader.remaining > 0) {
+    const window = reader.uint8();
+    const length = reader.uint8();
+    if (window <= last || length === 0 || length > 32)
+      throw new DnsError(
+        "BadMessage",
+        `invalid type bitmap: window ${window} (${length} bytes) is out of order or has an invalid length`,
+      );
+    last = window;
+    const bits = reader.take(length);
+    if (bits.at(-1) === 0)
+      throw new DnsError("BadMessage", `invalid type bitmap: window ${window} ends with a zero byte`);
+    onWindow?.(window, bits);
+  }
+}
 
 /** @throws DnsError `BadRecord` */
 export function octetsFromHex(text: string): Uint8Array {

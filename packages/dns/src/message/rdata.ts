@@ -175,7 +175,7 @@ export function rdataInMessageToWire(type: number, reader: OctetReader): Uint8Ar
   for (const field of fields) {
     const at = reader.at;
     if (field.name === undefined) {
-      field.toText(reader);
+      (field.skip ?? field.toText)(reader);
       writer?.octets(reader.octets.subarray(at, reader.at));
       continue;
     }
@@ -198,7 +198,7 @@ export function rdataNames(type: number, rdata: Uint8Array): RdataName[] {
   const reader = new OctetReader(rdata);
   for (const field of fields) {
     const at = reader.at;
-    if (field.name === undefined) field.toText(reader);
+    if (field.name === undefined) (field.skip ?? field.toText)(reader);
     else names.push({ at, name: readName(reader), compressible: field.name === "compressible" });
   }
   return names;
