@@ -226,7 +226,10 @@ export class DnsService implements AsyncDisposable {
     const notifier = this.#closing.use(new ZoneNotifier(runtime, { client }));
     const updates = await UpdateServer.open(runtime, { authority, zones: [] });
     const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
-    const transferClient = new ZoneTransferClient(runtime, this.#settings.transfersIn);
+    const transferClient = new ZoneTransferClient(runtime, {
+      ...this.#settings.transfersIn,
+      settingsPath: "transfersIn",
+    });
     const answers = new AnswerSigner({ clock });
     this.#parts = {
       updates,

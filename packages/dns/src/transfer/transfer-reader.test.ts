@@ -122,3 +122,13 @@ test("a transfer is aborted when it exceeds a limit", () => {
     message: /500 bytes/,
   });
 });
+
+test("a limit error names the setting to raise, if there is one", () => {
+  const settingsPath = "transfersIn";
+  for (const [limits, message] of [
+    [{ recordsMax: 1, settingsPath }, /1 records; shrink the zone, or raise transfersIn\.recordsMax$/],
+    [{ octetsMax: 1, settingsPath }, /1 bytes; shrink the zone, or raise transfersIn\.octetsMax$/],
+    [{ recordsMax: 1 }, /1 records; shrink the zone$/],
+  ] as const)
+    assert.throws(() => read(["SOA5 @"], undefined, limits), { message });
+});

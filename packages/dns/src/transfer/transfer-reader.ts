@@ -20,6 +20,7 @@ export interface TransferLimits {
   readonly recordsMax: number;
   /** Total size of all messages in bytes. */
   readonly octetsMax: number;
+  readonly settingsPath?: string | undefined;
 }
 
 /** `opened` follows the first SOA. The next record shows whether the transfer is full or incremental. */
@@ -83,9 +84,13 @@ export class TransferReader {
     this.#seen += records.length;
     this.#octets += octets;
     if (this.isOverLimit) {
-      throw bad(
-        `it exceeds the limit of ${this.#limits.recordsMax} records or ${this.#limits.octetsMax} bytes; raise the limit`,
-      );
+      const { recordsMax, octetsMax, settingsPath } = this.#limits;
+      const [setting, limit] =
+        this.#seen > recordsMax
+          ? ["recordsMax", `${recordsMax} records`]
+          : ["octetsMax", `${octetsMax} bytes`];
+      const raise = settingsPath === undefined ? "" : `, or raise ${settingsPath}.${setting}`;
+      throw bad(`it exceeds the limit of ${limit}; shrink the zone${raise}`);
     }
     if (records.length === 0) throw bad("a message has no records");
     for (const record of records) this.#take(record);

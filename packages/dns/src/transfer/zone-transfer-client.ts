@@ -25,6 +25,8 @@ export interface ZoneTransferClientOptions {
   readonly recordsMax?: number;
   /** Maximum size of one transfer in bytes. Default 1 GiB. */
   readonly octetsMax?: number;
+  /** The configuration section that has `recordsMax` and `octetsMax`. If set, errors name the setting to raise. */
+  readonly settingsPath?: string;
   /** Timeout without any data from the primary. Default 30,000. */
   readonly idleMs?: number;
   /** Timeout for a whole transfer. Default one hour. */
@@ -107,6 +109,7 @@ export class ZoneTransferClient {
     this.#limits = {
       recordsMax: options.recordsMax ?? 10_000_000,
       octetsMax: options.octetsMax ?? 2 ** 30,
+      settingsPath: options.settingsPath,
       idleMs: options.idleMs ?? 30_000,
       totalMs: options.totalMs ?? 3_600_000,
     };
