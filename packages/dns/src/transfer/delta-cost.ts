@@ -4,14 +4,11 @@ import { wireSetsOf } from "../zone/tree-sets.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import type { ZoneTree } from "../zone/zone-tree.ts";
 
-/** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */
-const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);
-
-/** Estimates the peak memory of a record that is buffered, converted to text, and built into a zone again. */
-export function convertedBytes({ owner, type, rdata }: Omit<WireRecord, "ttl">): number {
-  // The text of a name is built in pieces, with up to four characters per byte. The fixed part covers a usual name.
+/** An upper bound on the memory of a record that is buffered, built into a zone, and reported to its observers. */
+export function convertedBytes({ owner, rdata }: Pick<WireRecord, "owner" | "rdata">): number {
+  // Long names count extra: they are copied several times, and queries wait longer while they are published.
   const ownerBytes = 8 * owner.length + 64 * Math.max(0, owner.length - 32);
-  return 2_048 + ownerBytes + (bitmapTypes.has(type) ? 100 : 12) * rdata.length;
+  return 2_048 + ownerBytes + 12 * rdata.length;
 }
 
 /** Yields the memory that applying the deltas takes for the records that each changed owner already has. */
@@ -21,8 +18,8 @@ export function* reopenedBytes(tree: ZoneTree, deltas: readonly ZoneDelta[]): Ge
     const owner = foldName(record.owner);
     if (seen.size === seen.add(octetsKey(owner)).size) continue;
     let bytes = 0;
-    for (const { type, rdatas } of wireSetsOf(tree, owner))
-      for (const rdata of rdatas) bytes += convertedBytes({ owner, type, rdata });
+    for (const { rdatas } of wireSetsOf(tree, owner))
+      for (const rdata of rdatas) bytes += convertedBytes({ owner, rdata });
     yield bytes;
   }
 }

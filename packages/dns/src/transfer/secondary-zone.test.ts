@@ -555,3 +555,62 @@ for (const [primaryState, kind] of [
     assert.equal((await sim.complete(transfer)).kind, kind);
     assert.ok(sim.nowMs <= 4_100, `${sim.nowMs}`);
   });
+
+/** Starts an IXFR that adds 100 names. Every step uses up a time slice, after which `onPause` is called. */
+async function slicedIxfr(suffix: string, onPause?: (secondary: SecondaryZone) => void) {
+  const { sim, node } = setup();
+  const zone = makeZone();
+  for (let index = 0; index < 400; index++) put(zone, largeName(index), ["192.0.2.1"]);
+  await primaryNode(sim, 2, zone);
+  const { clock } = node.runtime;
+  const [client, transfers] = [new DnsClient(node.runtime), new ZoneTransferClient(node.runtime)];
+  const { counters } = transfers;
+  let busyMs = 0;
+  const isApplying = (): boolean => counters.incremental === 1 && counters.whole === 1;
+  const slow: Clock = {
+    now: () => clock.now(),
+    monotonicMs: () => clock.monotonicMs() + (busyMs += isApplying() ? 6 : 0),
+    after: (ms, callback) => clock.after(ms, callback),
+    sleep: (ms, signal) => clock.sleep(ms, signal).then(() => onPause?.(secondary)),
+  };
+  const memory = memoryOf(1);
+  const options = { origin: "p.test", primaries: [at(2)], client, transfers, memory };
+  const secondary = await SecondaryZone.open({ ...node.runtime, clock: slow }, options);
+  await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
+  const before = lines(zone);
+  const names = Array.from({ length: 100 }, (_, index) => `n${index}.${suffix}`);
+  zone.replace(new Map(names.map((name) => [name, [{ name, type: "A", ttl: 60, data: ["192.0.2.2"] }]])));
+  secondary.refresh();
+  await sim.run({ untilMs: sim.nowMs + 5_000 });
+  return { before, after: lines(zone), served: lines(secondary.zone), counters, memory };
+}
+
+test("an IXFR is prepared in time slices and applied atomically", async () => {
+  const seen: string[] = [];
+  const { served, after, counters } = await slicedIxfr("p.test", ({ zone }) =>
+    seen.push(`${zone.serial} ${zone.nameCount}`),
+  );
+  assert.ok(seen.length >= 400, `${seen.length} pauses`);
+  assert.deepEqual([[...new Set(seen)], served, counters.whole], [["410 403"], after, 1]);
+});
+
+test("closing a zone abandons the IXFR that is being prepared", async () => {
+  let pauses = 0;
+  const { served, before, memory } = await slicedIxfr("p.test", (secondary) => {
+    if (++pauses === 250) void secondary[Symbol.asyncDispose]();
+  });
+  assert.deepEqual([pauses, served, memory.usedBytes], [250, before, 0]);
+});
+
+test("an IXFR falls back to AXFR if the zone changes while it is being prepared", async () => {
+  let pauses = 0;
+  const { served, after, counters } = await slicedIxfr("p.test", ({ zone }) => {
+    if (++pauses === 250) put(zone, "local.p.test", ["192.0.2.3"]);
+  });
+  assert.deepEqual([served, counters.whole], [after, 2]);
+});
+
+test("an IXFR that fits with short owner names falls back to AXFR with long ones", async () => {
+  const { served, after, counters } = await slicedIxfr(`${"a.".repeat(110)}p.test`);
+  assert.deepEqual([served, counters.whole], [after, 2]);
+});

@@ -1,9 +1,10 @@
 import { formatEndpoint, type Endpoint, type Logger, type Runtime } from "@meridian/runtime";
+import type { Steps } from "@meridian/runtime/internal";
 import type { DnsClient } from "../client/dns-client.ts";
 import { DnsError } from "../dns-error.ts";
 import { foldNameText, nameFromText } from "../name/name.ts";
 import { isNewerSerial } from "../zone/serial.ts";
-import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import type { ZoneDelta } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
@@ -11,7 +12,6 @@ import { ZoneSaver } from "./zone-saver.ts";
 import { convertedBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
-import { soaFromRecord } from "./soa-record.ts";
 import type { TransferMemory, ZoneMemory } from "./transfer-memory.ts";
 import { sameAddress } from "./transfer-policy.ts";
 import type { Primary } from "./transfer-exchange.ts";
@@ -80,7 +80,7 @@ interface Oversized {
  * After the SOA expire time without a primary, the zone returns SERVFAIL, and then accepts any serial, even an older
  * one. A copy on disk is served immediately after a restart, until the same expire time.
  *
- * A full transfer is built separately, in slices of about 5 ms. If 4,000 or more names differ, the zone's memory is
+ * A transfer is prepared in slices of about 5 ms. If a full transfer changes 4,000 or more names, the zone's memory is
  * swapped, and the IXFR history for downstream secondaries restarts.
  *
  * NOTIFY is accepted only from a primary, identified by its key if it has one and otherwise by address. Its content is
@@ -364,8 +364,10 @@ export class SecondaryZone implements AsyncDisposable {
       }
       try {
         if (outcome.kind === "deltas") {
-          this.#admitDeltas(outcome.deltas, deltaBytes);
-          this.#applyDeltas(outcome.soa, outcome.deltas);
+          await this.#runInSlices(
+            this.#admitDeltas(outcome.deltas, deltaBytes),
+            applyDeltas(this.zone, outcome.soa, outcome.deltas),
+          );
         } else if (loader !== undefined) await this.#adopt(loader);
       } catch (error) {
         if (!(error instanceof DnsError)) throw error;
@@ -391,33 +393,30 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   /** @throws DnsError `TooLarge` if applying the deltas, or the resulting zone, would take too much memory */
-  #admitDeltas(deltas: readonly ZoneDelta[], deltaBytes: number): void {
+  *#admitDeltas(deltas: readonly ZoneDelta[], deltaBytes: number): Steps<void> {
     const memory = this.#memory;
     if (memory === undefined) return;
     const { tree } = this.zone;
     const { added, removed } = storedBytes(tree.origin, deltas);
     if (added > removed) memory.checkGrowth(added);
     let bytes = deltaBytes + added;
-    for (const more of reopenedBytes(tree, deltas)) memory.hold((bytes += more));
+    for (const more of reopenedBytes(tree, deltas)) yield memory.hold((bytes += more));
   }
 
-  #applyDeltas(soaRecord: WireRecord, deltas: readonly ZoneDelta[]): void {
-    const { zone } = this;
-    const { serial, ...soa } = soaFromRecord(soaRecord);
-    const changes = new Map(applyDeltas(zone, deltas));
-    const step = { serial, soa, signedElsewhere: true };
-    const apex = changes.get(zone.origin);
-    if (apex === undefined) {
-      zone.replace(changes, step);
-      return;
-    }
-    const nameServers = apex.find((set) => set.type === "NS");
-    if (nameServers === undefined) throw new DnsError("BadTransfer", "the zone would have no NS records");
-    changes.set(
-      zone.origin,
-      apex.filter((set) => set.type !== "NS"),
-    );
-    zone.replace(changes, { ...step, nameServers: nameServers.data, nameServerTtl: nameServers.ttl });
+  /** Runs the jobs in order. Abandons them if the zone is closed, or changes so that their work is stale. */
+  async #runInSlices(...jobs: Steps<void>[]): Promise<void> {
+    const slices = new WorkSlices(this.#runtime.clock);
+    const { tree } = this.zone;
+    const { generation } = tree;
+    for (const job of jobs)
+      while (job.next().done !== true) {
+        const pause = slices.pause();
+        if (pause === undefined) continue;
+        await pause;
+        this.#stop.signal.throwIfAborted();
+        if (this.zone.tree !== tree || tree.generation !== generation)
+          throw new DnsError("BadTransfer", "the zone changed while an IXFR was being prepared");
+      }
   }
 
   #succeed(): void {

@@ -4,6 +4,8 @@ import { finish } from "@meridian/runtime/internal";
 import { nameFromText } from "../name/name.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import { parseZoneFile } from "../zone/zone-file.ts";
+import type { Zone } from "../zone/zone.ts";
 import { refreshTimes } from "./refresh-times.ts";
 import { TransferPolicy, type AccessRule } from "./transfer-policy.ts";
 import { TransferSlots } from "./transfer-slots.ts";
@@ -190,23 +192,36 @@ test("SOA timers are clamped", () => {
   assert.deepEqual(times(2 ** 32 - 1, 2 ** 32 - 1, 2 ** 32 - 1), [2_419_200, 1_209_600, 14_515_200]);
 });
 
-const held = {
-  recordSetsOf: (owner: string) =>
-    owner === "www.p.test"
-      ? [{ name: "www.p.test", type: "A", ttl: 60, data: ["192.0.2.1", "192.0.2.2"] }]
-      : owner === "sub.p.test"
-        ? [{ name: "sub.p.test", type: "NS", ttl: 60, data: ["NS1.p.test."] }]
-        : [],
-};
+function zoneAfter(deltas: readonly ZoneDelta[]): Zone {
+  const zone = parseZoneFile(`$ORIGIN p.test.
+@ 60 SOA a. b. 1 1 1 1 1
+@ 60 NS a.
+www 60 A 192.0.2.1
+www 60 A 192.0.2.2
+sub 60 NS NS1
+`).zone!;
+  finish(applyDeltas(zone, soa(deltas.at(-1)!.toSerial), deltas));
+  return zone;
+}
 
-test("applyDeltas returns whole owners and rejects deltas that do not match the zone", () => {
-  const changes = applyDeltas(held, [
+test("applyDeltas rejects deltas that would make the zone invalid", () => {
+  const types = Array.from({ length: 256 }, (_, index) => ({ ...a("www.p.test"), type: 1_000 + index }));
+  for (const [delta, message] of [
+    [step(1, [ns("p.test", "a.")], []), /no NS records/],
+    [step(1, [], [{ ...ns("www.p.test", "a."), type: 5 }]), /CNAME cannot coexist/],
+    [step(1, [], types), /at most 256 record types/],
+  ] as const)
+    assert.throws(() => zoneAfter([delta]), { code: "BadTransfer", message });
+});
+
+test("applyDeltas edits owners in order and rejects deltas that do not match the zone", () => {
+  const zone = zoneAfter([
     step(1, [a("WWW.p.test", "192.0.2.1")], [a("www.p.test", "192.0.2.3"), a("new.p.test")]),
     step(2, [a("new.p.test"), ns("sub.p.test", "ns1.P.test.")], []),
   ]);
   const rotate = { policy: { kind: "rotate" } };
   assert.deepEqual(
-    [...changes],
+    ["www.p.test", "new.p.test", "sub.p.test"].map((owner) => [owner, zone.recordSetsOf(owner)]),
     [
       [
         "www.p.test",
@@ -216,8 +231,9 @@ test("applyDeltas returns whole owners and rejects deltas that do not match the 
       ["sub.p.test", []],
     ],
   );
+  assert.equal(zone.nameCount, 2);
   const wrong = (removed: WireRecord[], added: WireRecord[]): (() => unknown) => {
-    return () => applyDeltas(held, [step(1, removed, added)]);
+    return () => zoneAfter([step(1, removed, added)]);
   };
   assert.throws(wrong([a("www.p.test", "192.0.2.9")], []), {
     code: "BadTransfer",
@@ -231,14 +247,14 @@ test("applyDeltas returns whole owners and rejects deltas that do not match the 
 });
 
 test("a delta that replaces all records of an RRset changes its TTL", () => {
-  const changes = applyDeltas(held, [
+  const zone = zoneAfter([
     step(
       1,
       [a("www.p.test", "192.0.2.1"), a("www.p.test", "192.0.2.2")],
       [a("www.p.test", "192.0.2.1", 300), a("www.p.test", "192.0.2.2", 300)],
     ),
   ]);
-  assert.equal(changes.get("www.p.test")?.[0]?.ttl, 300);
+  assert.equal(zone.recordSetsOf("www.p.test")[0]?.ttl, 300);
 });
 
 test("toRecordSets merges owners case-insensitively, uses the lowest TTL, and drops the SOA and duplicates", async () => {

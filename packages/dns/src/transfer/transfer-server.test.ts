@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "fast-check";
 import { ReusedClient } from "@meridian/runtime";
+import { finish } from "@meridian/runtime/internal";
 import { Simulation } from "@meridian/runtime/sim";
 import { composeMessage, parseMessage, type Message } from "../message/message.ts";
 import { nameFromText } from "../name/name.ts";
@@ -317,20 +318,7 @@ test("after random changes, IXFR and AXFR produce the same zone", async () => {
         if (content?.kind === "whole")
           copy.replaceAll(soaFromRecord(content.soa), await toRecordSets(content.records));
         if (content?.kind !== "deltas") return;
-        const changes = new Map(applyDeltas(copy, content.deltas));
-        const apex = changes.get("p.test");
-        const ns = apex?.find((each) => each.type === "NS");
-        if (apex !== undefined)
-          changes.set(
-            "p.test",
-            apex.filter((each) => each !== ns),
-          );
-        const { serial, ...soa } = soaFromRecord(content.soa);
-        copy.replace(changes, {
-          serial,
-          soa,
-          ...(ns === undefined ? {} : { nameServers: ns.data, nameServerTtl: ns.ttl }),
-        });
+        finish(applyDeltas(copy, content.soa, content.deltas));
       };
       await fetch();
       for (const batch of list) {

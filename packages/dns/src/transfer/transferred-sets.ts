@@ -1,12 +1,19 @@
+import type { Steps } from "@meridian/runtime/internal";
 import { DnsError } from "../dns-error.ts";
 import { typeToText } from "../message/codes.ts";
+import { octetsKey } from "../message/octets.ts";
 import { rdataToText } from "../message/rdata.ts";
-import { typeA, typeAaaa, typeSoa } from "../message/type-numbers.ts";
-import { foldName, nameToText } from "../name/name.ts";
+import { typeA, typeAaaa, typeNs, typeSoa } from "../message/type-numbers.ts";
+import { equalNames, foldName, nameToText, type Name } from "../name/name.ts";
+import { ContentBuilder } from "../zone/content-builder.ts";
+import { buildOwner, tooManyTypes, typesPerNameMax, type OwnerContent } from "../zone/record-check.ts";
 import type { RecordSet } from "../zone/record-set.ts";
+import { wireSetsOf } from "../zone/tree-sets.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
+import { fixedPolicy, rdataKey, rotatePolicy, wireSetToText, type WireSet } from "../zone/wire-set.ts";
 import type { WorkSlices } from "../zone/work-slices.ts";
-import type { Zone } from "../zone/zone.ts";
+import type { Zone, ZoneStep } from "../zone/zone.ts";
+import { soaFromRecord } from "./soa-record.ts";
 
 type OwnerSets = Map<string, OpenSet>;
 
@@ -39,51 +46,83 @@ export async function toRecordSets(records: Iterable<WireRecord>, slices?: WorkS
   return sets;
 }
 
-/**
- * Computes the new RRsets of every owner that the deltas change, for `Zone.replace`. A deleted owner maps to an empty
- * list. The SOA is omitted, and the zone is not modified.
- *
- * @throws DnsError `BadTransfer` if a delta removes a missing record or adds an existing one, which means that it does
- * not apply to this zone
- */
-export function applyDeltas(
-  zone: Pick<Zone, "recordSetsOf">,
-  deltas: readonly ZoneDelta[],
-): ReadonlyMap<string, readonly RecordSet[]> {
-  const owners = new Map<string, OwnerSets>();
-  const open = ({ owner, type }: WireRecord): string => {
-    const key = ownerKey(owner);
-    if (!owners.has(key)) owners.set(key, openSets(zone.recordSetsOf(key)));
-    return `${key} ${typeToText(type)}`;
-  };
-  for (const { removed, added, fromSerial, toSerial } of deltas) {
-    const differs = (record: string, what: string): DnsError =>
-      new DnsError(
-        "BadTransfer",
-        `the IXFR delta from serial ${fromSerial} to ${toSerial} ${what}: ${record}`,
-      );
-    for (const record of removed) {
-      if (record.type === typeSoa) continue;
-      const text = open(record);
-      const sets = owners.get(ownerKey(record.owner))!;
-      const type = typeToText(record.type);
-      const set = sets.get(type);
-      if (set?.data.delete(dataKey(type, rdataToText(record.type, record.rdata))) !== true)
-        throw differs(text, "removes a record that does not exist");
-      if (set.data.size === 0) sets.delete(type);
-    }
-    for (const record of added) {
-      if (record.type === typeSoa) continue;
-      const text = open(record);
-      if (!add(owners, record)) throw differs(text, "adds a record that already exists");
-    }
-  }
-  return new Map([...owners].map(([owner, sets]) => [owner, closeSets(sets)]));
+interface Edit {
+  readonly side: "removed" | "added";
+  readonly record: WireRecord;
 }
 
-/** Adds a record to its owner's RRsets. Returns false for a duplicate. */
-function add(owners: Map<string, OwnerSets>, { owner, type, ttl, rdata }: WireRecord): boolean {
-  const key = ownerKey(owner);
+/**
+ * Applies an IXFR that ends at `soaRecord`. Only the last step changes the zone, and nothing else may change it meanwhile.
+ *
+ * @throws DnsError `BadTransfer` if a delta removes a missing record or adds an existing one, or the result is invalid
+ */
+export function* applyDeltas(zone: Zone, soaRecord: WireRecord, deltas: readonly ZoneDelta[]): Steps<void> {
+  const { origin } = zone.tree;
+  const destination = { origin, builder: new ContentBuilder(origin), signedElsewhere: true };
+  const { serial, ...soa } = soaFromRecord(soaRecord);
+  let step: ZoneStep = { serial, soa };
+  const contents: OwnerContent[] = [];
+  for (const edits of yield* editsByOwner(deltas)) {
+    const name = foldName(edits[0]!.record.owner);
+    let sets = yield* editSets(wireSetsOf(zone.tree, name), edits);
+    if (equalNames(name, origin)) {
+      const ns = sets.find(({ type }) => type === typeNs) ?? reject(name, "it would have no NS records");
+      step = { ...step, nameServers: wireSetToText(name, ns).data, nameServerTtl: ns.ttl };
+      sets = sets.filter(({ type }) => type !== typeNs && type !== typeSoa);
+    }
+    if (sets.length > typesPerNameMax) reject(name, tooManyTypes);
+    contents.push(buildOwner({ name, sets }, destination, ({ message }) => reject(name, message)));
+  }
+  yield* zone.replaceInSteps({ contents, problems: [] }, step);
+}
+
+function* editsByOwner(deltas: readonly ZoneDelta[]): Steps<Iterable<Edit[]>> {
+  const owners = new Map<string, Edit[]>();
+  for (const delta of deltas)
+    for (const side of ["removed", "added"] as const)
+      for (const record of delta[side]) {
+        yield;
+        if (record.type === typeSoa) continue;
+        const key = octetsKey(foldName(record.owner));
+        if (owners.get(key)?.push({ side, record }) === undefined) owners.set(key, [{ side, record }]);
+      }
+  return owners.values();
+}
+
+function* editSets(before: readonly WireSet[], edits: readonly Edit[]): Steps<WireSet[]> {
+  const sets = new Map<number, { ttl: number; readonly rdatas: Map<string, Uint8Array> }>();
+  for (const { type, ttl, rdatas } of before) {
+    yield;
+    sets.set(type, { ttl, rdatas: new Map(rdatas.map((rdata) => [wireKey(type, rdata), rdata])) });
+  }
+  for (const { side, record } of edits) {
+    yield;
+    const { owner, type, ttl, rdata } = record;
+    const key = wireKey(type, rdata);
+    const set = sets.get(type) ?? { ttl, rdatas: new Map<string, Uint8Array>() };
+    if (side === "added") {
+      if (set.rdatas.has(key)) reject(owner, "an added record already exists");
+      set.rdatas.set(key, rdata);
+      set.ttl = Math.min(set.ttl, ttl);
+    } else if (!set.rdatas.delete(key)) reject(owner, "a removed record does not exist");
+    if (set.rdatas.size === 0) sets.delete(type);
+    else sets.set(type, set);
+  }
+  return [...sets].map(([type, { ttl, rdatas }]) => ({
+    type,
+    ttl,
+    rdatas: [...rdatas.values()],
+    policy: rotating.has(typeToText(type)) ? rotatePolicy : fixedPolicy,
+  }));
+}
+
+function reject(owner: Name, problem: string): never {
+  throw new DnsError("BadTransfer", `cannot apply the IXFR to ${nameToText(owner)}: ${problem}`);
+}
+
+/** Adds a record to its owner's RRsets, unless it is a duplicate. */
+function add(owners: Map<string, OwnerSets>, { owner, type, ttl, rdata }: WireRecord): void {
+  const key = nameToText(foldName(owner));
   let sets = owners.get(key);
   if (sets === undefined) owners.set(key, (sets = new Map()));
   const mnemonic = typeToText(type);
@@ -92,18 +131,7 @@ function add(owners: Map<string, OwnerSets>, { owner, type, ttl, rdata }: WireRe
   else set.ttl = Math.min(set.ttl, ttl);
   const text = rdataToText(type, rdata);
   const known = dataKey(mnemonic, text);
-  if (set.data.has(known)) return false;
-  set.data.set(known, text);
-  return true;
-}
-
-function openSets(sets: readonly RecordSet[]): OwnerSets {
-  const open: OwnerSets = new Map();
-  for (const { name, type, ttl, data } of sets) {
-    if (type === "SOA") continue;
-    open.set(type, { name, ttl, data: new Map(data.map((text) => [dataKey(type, text), text])) });
-  }
-  return open;
+  if (!set.data.has(known)) set.data.set(known, text);
 }
 
 function closeSets(sets: OwnerSets): RecordSet[] {
@@ -126,6 +154,6 @@ function dataKey(type: string, text: string): string {
   return namedTypes.has(type) ? text.toLowerCase() : text;
 }
 
-function ownerKey(owner: Uint8Array): string {
-  return nameToText(foldName(owner));
+function wireKey(type: number, rdata: Uint8Array): string {
+  return namedTypes.has(typeToText(type)) ? rdataKey(type, rdata) : octetsKey(rdata);
 }
