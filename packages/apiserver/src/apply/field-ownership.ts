@@ -54,7 +54,7 @@ function managed(set: FieldSet): FieldSet {
 export function withoutResetFields(set: FieldSet, resource: ServedResource, subresource: string): FieldSet {
   if (set.isEmpty) return set;
   const { statusTakesMetadata, statusKeepsMetadata } = resource.definition.rules;
-  const reset = storableSet();
+  const reset = new FieldSetBuilder();
   if (subresource === "status") {
     reset.add("f:spec");
     if (!statusTakesMetadata) reset.add("f:metadata");

@@ -72,7 +72,7 @@ export class AnswerSigner {
   readonly counters: SigningCounters = { made: 0, reused: 0, refused: 0 };
   readonly #clock: Clock;
   readonly #sets: SignatureCache;
-  /** For signatures of which clients can cause any number. */
+  /** Signatures of denials, wildcard answers and ANY answers. */
   readonly #transient: SignatureCache;
   readonly #udp: Budgets;
   readonly #tcp: Budgets;
@@ -258,7 +258,9 @@ export class AnswerSigner {
     const cache = isDenial || this.#isBulk ? this.#transient : this.#sets;
     const budget = this.#budgets[isDenial ? "denials" : this.#isBulk ? "bulk" : "sets"];
     const now = this.#now;
-    const cached = cache.find(set, signer);
+    // An alias at a wildcard often leads to a set that is cached for its own name.
+    const shared = this.#isBulk ? this.#sets.find(set, signer) : undefined;
+    const cached = shared !== undefined && signer.isFresh(shared, now) ? shared : cache.find(set, signer);
     if (cached !== undefined && signer.isFresh(cached, now)) {
       this.counters.reused += cached.signatures.length;
       return cached.signatures;

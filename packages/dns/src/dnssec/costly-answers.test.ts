@@ -62,3 +62,9 @@ test("the signature of a record with the largest TTL expires in about two years"
     .slice(4);
   assert.deepEqual([inception!.slice(0, 4), expiration!.slice(0, 4)], ["2023", "2025"]);
 });
+
+test("an alias at a wildcard reuses the signature of its target", () => {
+  const { authority, counters } = signed("*.all CNAME www");
+  for (const name of ["www.p.test", "q.all.p.test"]) askSigned(authority, [name, "A"]);
+  assert.deepEqual([counters.made, counters.reused], [2, 1]);
+});

@@ -71,7 +71,7 @@ export class AnswerSigning {
     response.signed = true;
     // A partial RRset cannot be signed.
     response.partial = false;
-    // The signer would find that out only after sorting the whole set.
+    // Truncate early if the DS RRset cannot fit, to avoid sorting it.
     if (lookup.dsOctets > response.limit) response.overflow();
     if (response.truncated) return;
     const context = this.#context;

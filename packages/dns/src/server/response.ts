@@ -338,7 +338,7 @@ export class Response implements UnsignedAnswer {
     const bodyAt = (set + setWord.body) * 4;
     const total = words[set + setWord.extent]! >>> 16;
     const bodyLength = words[set + setWord.extent]! & 0xffff;
-    // Ordering many groups is slow, and keeps every record.
+    // `weightedOrder` returns every record, so check the size before the slow ordering.
     if ((words[set]! & setFlag.geo) === 0 && at + bodyLength > this.limit) return -1;
     const order = this.#order;
     order.arrange(view, set);

@@ -5,7 +5,7 @@ import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import type { ZoneTree } from "../zone/zone-tree.ts";
 
 /** An upper bound on the memory of a record that is buffered, built into a zone, and reported to its observers. */
-export function convertedBytes({ owner, rdata }: Pick<WireRecord, "owner" | "rdata">): number {
+export function peakBytes({ owner, rdata }: Pick<WireRecord, "owner" | "rdata">): number {
   // Long names count extra: they are copied several times, and queries wait longer while they are published.
   const ownerBytes = 8 * owner.length + 64 * Math.max(0, owner.length - 32);
   return 2_048 + ownerBytes + 12 * rdata.length;
@@ -19,7 +19,7 @@ export function* reopenedBytes(tree: ZoneTree, deltas: readonly ZoneDelta[]): Ge
     if (seen.size === seen.add(octetsKey(owner)).size) continue;
     let bytes = 0;
     for (const { rdatas } of wireSetsOf(tree, owner))
-      for (const rdata of rdatas) bytes += convertedBytes({ owner, rdata });
+      for (const rdata of rdatas) bytes += peakBytes({ owner, rdata });
     yield bytes;
   }
 }

@@ -9,7 +9,7 @@ import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
 import { ZoneSaver } from "./zone-saver.ts";
-import { convertedBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
+import { peakBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
 import type { TransferMemory, ZoneMemory } from "./transfer-memory.ts";
@@ -345,7 +345,7 @@ export class SecondaryZone implements AsyncDisposable {
         startMeter: () => {
           [loader, deltaBytes] = [undefined, 0];
           return (records) => {
-            if (loader === undefined) for (const record of records) deltaBytes += convertedBytes(record);
+            if (loader === undefined) for (const record of records) deltaBytes += peakBytes(record);
             this.#memory?.hold(loader?.usedBytes ?? deltaBytes);
           };
         },
@@ -400,7 +400,10 @@ export class SecondaryZone implements AsyncDisposable {
     const { added, removed } = storedBytes(tree.origin, deltas);
     if (added > removed) memory.checkGrowth(added);
     let bytes = deltaBytes + added;
-    for (const more of reopenedBytes(tree, deltas)) yield memory.hold((bytes += more));
+    for (const more of reopenedBytes(tree, deltas)) {
+      memory.hold((bytes += more));
+      yield;
+    }
   }
 
   /** Runs the jobs in order. Abandons them if the zone is closed, or changes so that their work is stale. */
