@@ -200,7 +200,7 @@ test("the largest namespace and object are reported against their limits, withou
     ["Zone", "", "example.com", 200],
   ] as const)
     ledger.request({ kind, namespace, name, bytes, heldBytes: 0, since: "" });
-  assert.deepEqual(ledger.secondaryLimits(), [
+  assert.deepEqual(ledger.subLimits(), [
     { budget: "namespace", name: "a", limitBytes: 100, usedBytes: 85 },
     { budget: "object", name: "Gslb b/largest", limitBytes: 60, usedBytes: 50 },
   ]);

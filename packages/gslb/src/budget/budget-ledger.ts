@@ -3,7 +3,7 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { mebibyte, mebibytesText, memoryLimitFor } from "../config/budget-config.ts";
-import type { BudgetReading, OverBudgetObject, SecondaryLimit } from "../resources/budget-reading.ts";
+import type { BudgetReading, OverBudgetObject, SubLimit } from "../resources/budget-reading.ts";
 import {
   allocate,
   byAge,
@@ -80,7 +80,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   /** The largest namespace and object. Their default limits are so close to the total that its alert covers them. */
-  secondaryLimits(): readonly SecondaryLimit[] {
+  subLimits(): readonly SubLimit[] {
     const { namespaceBytes, objectBytes, hasDefaultLimits } = this.#limits;
     if (hasDefaultLimits === true) return [];
     const granted = new ByteTotals();

@@ -1,8 +1,8 @@
-import type { BudgetReading, SecondaryLimit } from "../resources/budget-reading.ts";
+import type { BudgetReading, SubLimit } from "../resources/budget-reading.ts";
 
 interface Budget {
   readonly reading: BudgetReading;
-  secondaryLimits?(): readonly SecondaryLimit[];
+  subLimits?(): readonly SubLimit[];
 }
 
 /** The parts of the operator that have a memory budget. They have none if memory is not limited. */
@@ -23,6 +23,6 @@ export function budgetReadings({
 }
 
 /** Only for metrics, because it takes time in proportion to all objects. */
-export function secondaryLimits({ budget, networkBudgets = {} }: Budgets): readonly SecondaryLimit[] {
-  return [budget, ...Object.values(networkBudgets)].flatMap((each) => each?.secondaryLimits?.() ?? []);
+export function subLimits({ budget, networkBudgets = {} }: Budgets): readonly SubLimit[] {
+  return [budget, ...Object.values(networkBudgets)].flatMap((each) => each?.subLimits?.() ?? []);
 }

@@ -62,7 +62,7 @@ const packedHostsBytesMax = 256 * 1024;
 
 /** Compares each plan with the last one, and logs the differences. Plans are queued and compared later, so recording never delays an answer. */
 export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts: readonly string[]] }> {
-  /** Resolves when the first plans have been read. */
+  /** Resolves when the first plans have been read, or reading them has failed. */
   readonly started: Promise<void>;
   readonly owners: AddressOwners = new AddressOwners();
   readonly #clock: Clock;
@@ -151,7 +151,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   /** Runs until the signal aborts. Call it once the zones are served, and again if it fails. */
   async run(signal: AbortSignal): Promise<void> {
-    if (!this.#isSubscribed) await this.#subscribe(signal);
+    if (!this.#isSubscribed) await this.#subscribe(signal).finally(this.#setStarted);
     for (;;) {
       if (this.#noted.size + this.#missing.size === 0) await this.#wakeup.wait(signal);
       await this.#clock.sleep(pauseMs, signal);
@@ -171,7 +171,6 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
     this.#isSubscribed = true;
     await this.#readNoted({ signal, isLogged: false });
     this.#initial = { at, facts, hosts: this.#hosts.names };
-    this.#setStarted();
   }
 
   /** Reads the plans that are waiting. */

@@ -197,9 +197,9 @@ function perBudget(help: string, field: "limitBytes" | "usedBytes"): ScrapedMetr
   return {
     help,
     labelNames: ["budget", "name"],
-    collect({ budgets = [], secondaryLimits = [] }, add) {
+    collect({ budgets = [], subLimits = [] }, add) {
       for (const [budget, reading] of budgets) add({ budget }, reading[field]);
-      for (const { budget, name, ...reading } of secondaryLimits)
+      for (const { budget, name, ...reading } of subLimits)
         add(name === undefined ? { budget } : { budget, name }, reading[field]);
     },
   };

@@ -1,7 +1,7 @@
 import type { Authority } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
-import { budgetReadings, secondaryLimits, type Budgets } from "../budget/budget-readings.ts";
+import { budgetReadings, subLimits, type Budgets } from "../budget/budget-readings.ts";
 import type { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { serviceKeyOf } from "../cache/cache-transforms.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
@@ -157,8 +157,8 @@ export class Instrumentation implements GslbObserver {
       get budgets() {
         return budgetReadings(parts);
       },
-      get secondaryLimits() {
-        return secondaryLimits(parts);
+      get subLimits() {
+        return subLimits(parts);
       },
       get missingCrds() {
         return parts.cache?.missingCrds ?? [];

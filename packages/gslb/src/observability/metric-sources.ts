@@ -1,4 +1,4 @@
-import type { BudgetReading, SecondaryLimit } from "../resources/budget-reading.ts";
+import type { BudgetReading, SubLimit } from "../resources/budget-reading.ts";
 import type { ProbeCounts } from "../checks/prober.ts";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { PeerDifference } from "../decide/difference.ts";
@@ -64,7 +64,7 @@ export interface BalancerReadings {
   readonly isMuted?: boolean;
   /** The memory budgets, by name. */
   readonly budgets?: ReadonlyMap<string, BudgetReading>;
-  readonly secondaryLimits?: readonly SecondaryLimit[];
+  readonly subLimits?: readonly SubLimit[];
   /** Only the leader knows them. */
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Yields to the event loop. Call it periodically during a long read. */

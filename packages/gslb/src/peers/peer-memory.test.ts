@@ -91,7 +91,7 @@ test("the limit covers a peer's zones together, and all peers' distinct hosts", 
   assert.equal(admits("us", sets.slice(0, 100)), true);
   assert.equal(admits("us", sets.slice(100, 200)), false);
   assert.equal(admits("ap", sets.slice(0, 100)), true);
-  const isNearlyUsed = () => memory.secondaryLimits().some((each) => each.usedBytes > 0.8 * each.limitBytes);
+  const isNearlyUsed = () => memory.subLimits().some((each) => each.usedBytes > 0.8 * each.limitBytes);
   assert.equal(isNearlyUsed(), false);
   assert.equal(admits("za", sets.slice(100, 190)), true);
   assert.equal(isNearlyUsed(), true);

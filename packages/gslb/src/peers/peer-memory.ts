@@ -1,5 +1,5 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
-import type { BudgetReading, SecondaryLimit } from "../resources/budget-reading.ts";
+import type { BudgetReading, SubLimit } from "../resources/budget-reading.ts";
 import { counted } from "../text/phrases.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
@@ -62,7 +62,7 @@ export class PeerMemory {
     return { limitBytes: this.#limitBytes, usedBytes: Math.max(0, ...sizes), refused: [] };
   }
 
-  secondaryLimits(): readonly SecondaryLimit[] {
+  subLimits(): readonly SubLimit[] {
     const views = Array.from(this.#accounts, ({ view }) => view());
     const sizes = views.map(({ bytes }) => Math.ceil(bytes / (uncheckedShare * this.#limitBytes))).join();
     if (sizes !== this.#measured.sizes) this.#measured = { sizes, bytes: distinctBytes(views) };

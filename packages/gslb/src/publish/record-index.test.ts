@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { byAge, type RecordSource } from "./record-claims.ts";
@@ -402,6 +403,7 @@ for (const [dnsName, recordType, targets, reason] of [
   ["localtargets-app.x", "NS", ["ns.example.net"], /reserved for the peer protocol/],
   ["app.x", "NS", [], /has no targets/],
   ["app.x", "DNAME", [""], /has no targets/],
+  ["*.app.x", "NS", ["ns.example.net"], /at a wildcard/],
   ["x", "CNAME", ["example.net"], /zone apex/],
 ] as const)
   test(`an older ${recordType} at ${dnsName} that cannot be served does not displace a Gslb`, () => {
@@ -422,4 +424,13 @@ test("data in the generic form gets no final dot", () => {
   const targets = ["\\# 3 000000"];
   const recordIndex = indexOf(object("d/mail", [{ dnsName: "app.x", recordType: "MX", targets }]));
   assert.deepEqual(dataOf(recordIndex, "app.x"), { MX: targets });
+});
+
+test("an invalid record does not disable a host's fallback name", () => {
+  const labels = { [fallbackNameLabel]: "example.net" };
+  const recordIndex = indexOf(
+    object("d/app", [a("app.x", ["example.net"], { recordType: "CNAME", labels })], { isOwn: true }),
+    object("other/new", [{ dnsName: "app.x", recordType: "NS" }]),
+  );
+  assert.deepEqual(dataOf(recordIndex, "app.x"), { CNAME: ["example.net."] });
 });

@@ -348,7 +348,7 @@ function declaredPolicy(claim: Claim | undefined): DeclaredPolicy | undefined {
   return { policyText: claim.policyText, ttl: claim.ttl };
 }
 
-/** A delegation or a DNAME (RFC 6672) hides all names below it, unless it can never be served. */
+/** A delegation or a DNAME (RFC 6672) hides all names below it, unless `invalidityOf` rejects it. */
 function isCover(claim: Claim): boolean {
   return coverTypes.has(claim.type) && invalidityOf(claim) === undefined;
 }
@@ -379,7 +379,9 @@ function withoutRefusedAlias(claims: readonly Claim[]): {
   problems: EndpointProblem[];
 } {
   const host = claims.find(({ labels }) => labels[fallbackNameLabel] !== undefined);
-  const other = host && claims.find(({ type }) => !["A", "AAAA", "CNAME"].includes(type));
+  const other =
+    host &&
+    claims.find((claim) => !["A", "AAAA", "CNAME"].includes(claim.type) && invalidityOf(claim) === undefined);
   if (host === undefined || other === undefined) return { claims, problems: [] };
   const message = `annotation ${fallbackNameAnnotation} is ignored for ${host.name} because a CNAME cannot coexist with the ${other.type} record in DNSEndpoint ${other.key}; remove that record, or use meridian/fallback-addresses`;
   return {
@@ -390,7 +392,7 @@ function withoutRefusedAlias(claims: readonly Claim[]): {
   };
 }
 
-/** Why a claim is rejected, whichever others there are. */
+/** Why a claim is invalid regardless of other claims. Its targets are parsed only later, by the zone. */
 function invalidityOf(claim: Claim, origin?: string): string | undefined {
   if (isLocalTargetsName(claim.name) && !claim.isOwn)
     return `${claim.name} is reserved for the peer protocol and can only be set by a Gslb; use another name`;
@@ -398,6 +400,8 @@ function invalidityOf(claim: Claim, origin?: string): string | undefined {
     return `${claim.name} ${claim.type} is managed by the operator; remove it`;
   if (coverTypes.has(claim.type) && claim.targets.every((target) => target === ""))
     return `${claim.name} ${claim.type} has no targets; add one, or remove the record`;
+  if (coverTypes.has(claim.type) && claim.name.startsWith("*."))
+    return `${claim.name} ${claim.type} cannot be served at a wildcard (RFC 4592 §4); use an explicit name`;
   if (claim.type === "CNAME" && claim.name === origin && !claim.isOwn && !claim.isPeerOnly)
     return `${claim.name} CNAME cannot be served at the zone apex; use A and AAAA records`;
   return undefined;

@@ -6,7 +6,7 @@ export interface BudgetReading {
 }
 
 /** The use of a further limit within a budget, which can be reached before the budget's own. */
-export interface SecondaryLimit extends Omit<BudgetReading, "refused"> {
+export interface SubLimit extends Omit<BudgetReading, "refused"> {
   /** The limit's name in metrics. */
   readonly budget: string;
   /** The namespace or object that is nearest to the limit. */
