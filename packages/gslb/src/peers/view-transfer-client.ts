@@ -1,6 +1,5 @@
 import {
   isNewerSerial,
-  WorkSlices,
   type DnsClient,
   type DnsQueryOptions,
   type TsigKey,
@@ -17,6 +16,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { isSameServer } from "./peer-session-state.ts";
+import { RecordSlices } from "./record-slices.ts";
 import { withOrigin } from "./relay/relay-protocol.ts";
 import { serialIn } from "./soa-response.ts";
 import { TransferRetries, type ConnectionOptions, type TransferResult } from "./transfer-retries.ts";
@@ -88,6 +88,8 @@ export class ViewTransfer {
   #isAuthenticated = false;
   #authentication: PeerAuthentication | undefined;
   #olderSerial: { readonly sinceMs: number; checks: number } | undefined;
+  /** Since when transfers have left the view at this serial, although the peer reports a newer one. */
+  #stuck: { readonly serial: number; readonly sinceMs: number } | undefined;
   #failure: string | undefined;
   readonly #memory: ViewMemory | undefined;
   #oversized: Oversized | undefined;
@@ -268,19 +270,35 @@ export class ViewTransfer {
     server: Endpoint,
     { signal, known }: { readonly signal: AbortSignal; readonly known: TransferResult | undefined },
   ): Promise<ViewCheck> {
-    if (this.#failure !== undefined) this.#retryInBackground(server, reported);
     const notified = this.#notifiedSerial ?? reported;
     this.#notifiedSerial = undefined;
     const serial = isNewerSerial(notified, reported) ? notified : reported;
     const request = this.#requestFor(serial);
+    if (this.#failure !== undefined)
+      this.#retryInBackground({ server, fromSerial: this.view.serial, ...request }, reported);
+    if (!this.#lacks(reported)) this.#stuck = undefined;
     if (request === undefined) return transferred(serial, server, { change: undefined, isBehind: false });
     if (this.#failure === undefined) {
-      const result = known ?? (await this.#transferTo(serial, { server, ...request }, signal));
+      let result = known ?? (await this.#transferTo(serial, { server, ...request }, signal));
+      if (!("failure" in result) && this.#isStuck(reported))
+        result = { failure: `TCP ${formatEndpoint(server)}: transfers do not return serial ${reported}` };
       if (!("failure" in result)) return transferred(serial, server, result);
       if (result.isTooLarge === true) this.#oversized = this.#attempted(undefined, serial);
       if (result.failure !== undefined) this.#setFailure(result.failure);
     }
     return { kind: "not transferable", serial, isAuthenticated: true, server };
+  }
+
+  #lacks(serial: number): boolean {
+    return isNewerSerial(serial, this.view.serial ?? serial);
+  }
+
+  /** Call it after a transfer. @returns whether the view has made no progress for a polling interval */
+  #isStuck(reported: number): boolean {
+    const [{ serial }, nowMs] = [this.view, this.#options.clock.monotonicMs()];
+    if (serial === undefined || !this.#lacks(reported)) return false;
+    if (this.#stuck?.serial !== serial) this.#stuck = { serial, sinceMs: nowMs };
+    return nowMs - this.#stuck.sinceMs >= this.#options.periodMs;
   }
 
   /** If a lagging replica sends only a part of the changes, the serial is still expected afterwards. */
@@ -294,7 +312,7 @@ export class ViewTransfer {
       signal,
     );
     if ("failure" in result || result.change === undefined) return result;
-    if (!isNewerSerial(serial, this.view.serial ?? serial)) return result;
+    if (!this.#lacks(serial)) return result;
     this.expectSerial(serial);
     return { ...result, isBehind: true };
   }
@@ -302,7 +320,7 @@ export class ViewTransfer {
   /** The transfer that a reported serial calls for, or `undefined` if the view stays as it is. */
   #requestFor(serial: number): Pick<TransferSource, "fromSerial"> | undefined {
     const fromSerial = this.view.serial;
-    if (fromSerial !== undefined && isNewerSerial(fromSerial, serial))
+    if (fromSerial !== undefined && fromSerial !== serial && !this.#lacks(serial))
       return this.#isSerialReset() ? { fromSerial: undefined } : undefined;
     this.#olderSerial = undefined;
     return fromSerial === serial ? undefined : { fromSerial };
@@ -320,7 +338,7 @@ export class ViewTransfer {
   }
 
   async #transferFrom(
-    { origin, server, fromSerial, hedgeMs, keepAlive }: TransferSource,
+    { origin, server, fromSerial, hedgeMs, keepAlive, isDryRun = false }: TransferSource,
     signal: AbortSignal,
   ): Promise<TransferResult> {
     const primaries = [{ ...server, key: this.#key }];
@@ -338,7 +356,9 @@ export class ViewTransfer {
       }
       // The key was removed meanwhile.
       if (this.view !== view) break;
-      if (transfer.kind === "current") return { change: undefined, isBehind: true };
+      // A lagging replica can also send a whole zone, which must not undo newer changes.
+      if (transfer.kind === "current" || (fromSerial !== undefined && !this.#lacks(transfer.soa.serial)))
+        return { change: undefined, isBehind: true };
       const content = origin === this.#name ? transfer : withOrigin(transfer, this.#name);
       const prepared = await slices.finish(view.prepare(content));
       signal.throwIfAborted();
@@ -349,6 +369,7 @@ export class ViewTransfer {
       if (problem !== undefined && transfer.kind === "whole") return { failure: problem, isTooLarge: true };
       // The IXFR does not apply to this view, or may be too large, so retry with AXFR.
       if (prepared === undefined || problem !== undefined) continue;
+      if (isDryRun) return { change: undefined, isBehind: false };
       this.#olderSerial = undefined;
       return { change: prepared.commit(), isBehind: false };
     }
@@ -371,26 +392,22 @@ export class ViewTransfer {
    * Tests whether transfers work again while the caller falls back to per-host queries. Where TCP is blocked, waiting for
    * the transfer would delay every change by its timeout. The result is discarded: only `check` updates the view.
    */
-  #retryInBackground(server: Endpoint, serial: number): void {
+  #retryInBackground(source: Pick<TransferSource, "server" | "fromSerial">, serial: number): void {
     if (this.#isRetrying || !this.#isDue(this.#oversized, serial)) return;
     this.#isRetrying = true;
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
-        const primaries = [{ ...server, key: this.#key }];
-        // An AXFR of a large view may never finish while the per-host queries keep both sides busy.
-        const haveSerial = this.#oversized === undefined ? this.view.serial : undefined;
-        using received = this.#memory?.receive();
-        const { transfer, slices } = await this.#fetchWithTimeout(
-          { zone: this.#name, primaries, signal, haveSerial },
-          { received },
-        );
-        const problem = await this.#sizeProblem(transfer, slices);
-        signal.throwIfAborted();
         const before = this.#oversized;
-        if (problem !== undefined) {
+        // An AXFR of a large view may never finish while the per-host queries keep both sides busy.
+        const fromSerial = before === undefined ? source.fromSerial : undefined;
+        const result = await this.#transferFrom(
+          { ...source, origin: this.#name, fromSerial, isDryRun: true },
+          signal,
+        );
+        if ("isTooLarge" in result) {
           this.#oversized = this.#attempted(before, serial);
-          if (before === undefined) this.#setFailure(problem);
-        } else if (transfer.kind !== "refused" && transfer.kind !== "unreachable") {
+          if (before === undefined) this.#setFailure(result.failure);
+        } else if (!("failure" in result) && !(result.isBehind && this.#lacks(serial))) {
           this.#oversized = undefined;
           this.#setFailure(undefined);
         }
@@ -398,14 +415,6 @@ export class ViewTransfer {
         this.#isRetrying = false;
       }
     });
-  }
-
-  /** Why a full transfer is too large, if it is. The view is unchanged. */
-  async #sizeProblem(transfer: ZoneTransfer, slices: WorkSlices): Promise<string | undefined> {
-    if (transfer.kind === "unreachable") return transfer.isTooLarge === true ? transfer.reason : undefined;
-    if (transfer.kind !== "whole" || this.#memory === undefined) return undefined;
-    const prepared = await slices.finish(new TransferredView(this.#options.zone).prepare(transfer));
-    return prepared && this.#memory.problemWith(prepared.size);
   }
 
   #setFailure(failure: string | undefined): void {
@@ -424,14 +433,14 @@ export class ViewTransfer {
       received,
       hedgeMs,
     }: { readonly received: Reception | undefined; readonly hedgeMs?: number | undefined },
-  ): Promise<{ readonly transfer: ZoneTransfer; readonly slices: WorkSlices }> {
+  ): Promise<{ readonly transfer: ZoneTransfer; readonly slices: RecordSlices }> {
     const { clock, periodMs, transfers } = this.#options;
     using abort = new ChildAbort(request.signal);
     const cancel = clock.after(periodMs, () => abort.end());
-    let slices = new WorkSlices(clock, applyingDueMs);
-    const onReceived = async (): Promise<WorkSlices> => {
+    let slices = new RecordSlices(clock, applyingDueMs);
+    const onReceived = async (): Promise<RecordSlices> => {
       cancel();
-      slices = new WorkSlices(clock, applyingDueMs);
+      slices = new RecordSlices(clock, applyingDueMs);
       await received?.waitToConvert();
       return slices;
     };
@@ -462,6 +471,8 @@ interface TransferSource extends Partial<ConnectionOptions> {
   readonly server: Endpoint;
   /** The serial to request an IXFR from, or `undefined` for an AXFR. */
   readonly fromSerial: number | undefined;
+  /** Checks the transfer without applying it. */
+  readonly isDryRun?: boolean;
 }
 
 /** Where a relay serves its copy of the view, and the serial that it reported. */

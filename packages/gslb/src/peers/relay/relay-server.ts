@@ -1,6 +1,7 @@
-import { WorkSlices, type RequestInterceptor } from "@meridian/dns";
+import type { RequestInterceptor } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { servePrivateZones } from "../private-zones.ts";
+import { RecordSlices } from "../record-slices.ts";
 import type { TransferredView } from "../transferred-view.ts";
 import { relayLabelPrefix, relayOrigin, reportSections, type RelayReport } from "./relay-protocol.ts";
 import { RelayedZone } from "./relayed-zone.ts";
@@ -82,7 +83,7 @@ export class RelayServer implements Disposable {
     const cancelDrop = clock.after(unusedMs, () => this.#zones.delete(origin));
     const update = async (): Promise<void> => {
       const { transferredView: view, relayReport: report } = session;
-      if (report) await new WorkSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));
+      if (report) await new RecordSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));
     };
     const updated = known?.updated.then(update, update) ?? update();
     this.#zones.set(origin, { zone, cancelDrop, updated });
