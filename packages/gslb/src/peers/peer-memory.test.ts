@@ -160,3 +160,40 @@ test("a cluster report that is larger than a DNS message is refused, although it
     "one of its TXT record sets exceeds the fixed limit of 100,000 characters",
   );
 });
+
+test("a host's record set cannot outgrow a DNS message", () => {
+  const view = new TransferredView(zoneName);
+  const account = new PeerMemory(64 * mebibyte).open("us", () => view);
+  const adding = (type: string, data: string[], name = publishedName(app, zoneName)) =>
+    finish(
+      view.prepare({
+        kind: "changes",
+        soa,
+        server: peerServer,
+        removed: [],
+        added: [{ name, type, ttl: 5, data }],
+      }),
+    )!;
+  const largest = adding(
+    "A",
+    Array.from({ length: 4_096 }, (_, at) => `10.0.${at >> 8}.${at & 255}`),
+  );
+  assert.equal(account.problemWith(largest.size), undefined);
+  largest.commit();
+  const text = `"host=${app}"${' ""'.repeat(40_000)}`;
+  for (const { size } of [
+    adding("A", ["192.0.2.1"]),
+    adding("TXT", [text]),
+    adding("TXT", [text], metadataName("host-1", zoneName)),
+  ])
+    assert.match(account.problemWith(size) ?? "", /fixed limit/);
+});
+
+test("records of many types at one name count as separate record sets", () => {
+  const meter = new PeerMemory(mebibyte)
+    .open("us", () => new TransferredView(zoneName))
+    .receive()
+    .startMeter();
+  const records = Array.from({ length: 500 }, (_, at) => ({ ...record, type: 1_000 + at }));
+  assert.throws(() => meter(records), /exceeds the limit/);
+});

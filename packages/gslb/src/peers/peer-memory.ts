@@ -40,7 +40,7 @@ const concurrentFactor = 3;
 /** A smaller transfer, of up to about 300 hosts, does not wait for the large ones. */
 const largeTransferBytes = 2 ** 20;
 /** No version publishes this much, because a record set is limited to 65,000 bytes in wire format. */
-const metadataLengthMax = 100_000;
+const setMax = { characters: 100_000, addresses: 4_096 };
 
 /** Limits the memory that each peer's views take over all zones, including what is built for the hosts in them. */
 export class PeerMemory {
@@ -76,7 +76,7 @@ export class PeerMemory {
     return {
       receive: () => this.#receive(account),
       problemWith: (size) =>
-        this.#peerProblem(account, size.bytes) ?? metadataProblem(size) ?? this.#fleetProblem(account, size),
+        this.#peerProblem(account, size.bytes) ?? setProblem(size) ?? this.#fleetProblem(account, size),
       [Symbol.dispose]: () => void this.#accounts.delete(account),
     };
   }
@@ -140,9 +140,11 @@ export class PeerMemory {
   }
 }
 
-function metadataProblem({ metadataLength = 0 }: ViewSize): string | undefined {
-  return metadataLength > metadataLengthMax
-    ? `one of its TXT record sets exceeds the fixed limit of ${counted(metadataLengthMax, "character")}`
+function setProblem({ largest = setMax }: ViewSize): string | undefined {
+  if (largest.addresses > setMax.addresses)
+    return `one of its address record sets exceeds the fixed limit of ${counted(setMax.addresses, "record")}`;
+  return largest.characters > setMax.characters
+    ? `one of its TXT record sets exceeds the fixed limit of ${counted(setMax.characters, "character")}`
     : undefined;
 }
 

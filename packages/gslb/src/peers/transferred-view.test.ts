@@ -147,3 +147,15 @@ test("unknown record types are ignored", () => {
   applyTransfer(copy, whole(7, "app HTTPS 5 1_."));
   assert.equal(copy.declares(app), false);
 });
+
+test("an IXFR that does not match the metadata or a policy is rejected", () => {
+  const copy = new TransferredView(zone);
+  applyTransfer(copy, whole(7, '--cluster TXT 5 "drain=us"', `app TXT 5 ${failover}`));
+  for (const transfer of [
+    changes(8, ['--cluster TXT 5 "drain=eu"'], []),
+    changes(8, [], ['--cluster TXT 5 "drain=us"']),
+    changes(8, [], ['app TXT 5 "v=1"']),
+  ])
+    assert.equal(applyTransfer(copy, transfer), undefined);
+  assert.deepEqual([copy.serial, copy.metadata.get("cluster")], [7, ['"drain=us"']]);
+});

@@ -29,8 +29,8 @@ export interface ViewChange {
 /** The estimated memory of a view, and the hosts that it declares. */
 export interface ViewSize {
   readonly bytes: number;
-  /** The characters in the largest record set of metadata, which is parsed in one step. */
-  readonly metadataLength?: number;
+  /** The largest record sets that a transfer has changed, each of which is processed in one step. */
+  readonly largest?: { readonly characters: number; readonly addresses: number };
   hosts(): Iterable<string>;
 }
 
@@ -149,28 +149,36 @@ export class TransferredView {
     let declaredHostsChanged = removed.length > 0;
     const finished = new Map<string, HostRecords | undefined>();
     const share = recordSharer();
+    const largest = { characters: 0, addresses: 0 };
     for (const [host, each] of drafts) {
+      if (kept !== undefined && each.hasSeveralPolicies()) return undefined;
       const [previous, records] = [before.get(host), share(each.finish())];
       finished.set(host, records);
+      const { A, AAAA, policyText = "" } = records ?? noRecords;
+      largest.addresses = Math.max(largest.addresses, A.length, AAAA.length);
+      largest.characters = Math.max(largest.characters, policyText.length);
       bytes.hosts += hostRecordsBytes(host, records) - hostRecordsBytes(host, kept?.get(host));
       if (!isSame(previous, records)) hosts.add(host);
       if (!isSameDeclaration(previous, records)) declaredHostsChanged = true;
       yield;
     }
-    const metadata = this.#metadataAfter(transfer);
+    const metadata = yield* this.#metadataAfter(transfer);
+    if (metadata === undefined) return undefined;
     const addedReports = this.#reportsIn(added);
-    for (const [, text] of addedReports) bytes.reports += textBytes(text);
-    let metadataLength = 0;
+    for (const [, text] of addedReports) {
+      bytes.reports += textBytes(text);
+      largest.characters = Math.max(largest.characters, text.length);
+    }
     for (const data of metadata.values()) {
       for (const text of data) bytes.metadata += textBytes(text);
-      metadataLength = Math.max(
-        metadataLength,
+      largest.characters = Math.max(
+        largest.characters,
         data.reduce((sum, text) => sum + text.length, 0),
       );
     }
     const size: ViewSize = {
       bytes: bytes.hosts + bytes.reports + bytes.metadata,
-      metadataLength,
+      largest,
       hosts: () =>
         [...new Map([...(kept ?? []), ...finished])].flatMap(([host, records]) => (records ? host : [])),
     };
@@ -221,26 +229,21 @@ export class TransferredView {
     });
   }
 
-  #metadataAfter(transfer: ViewTransferContent): ReadonlyMap<string, readonly string[]> {
+  /** @returns `undefined` if the transfer removes a missing record or adds an existing one */
+  *#metadataAfter(transfer: ViewTransferContent): Steps<ReadonlyMap<string, readonly string[]> | undefined> {
     const metadata = new Map(transfer.kind === "whole" ? [] : this.#metadata);
-    const update = (
-      sets: readonly RecordSet[],
-      merge: (known: readonly string[], data: readonly string[]) => string[],
-    ): void => {
+    const { removed, added } = transfer.kind === "whole" ? { removed: [], added: transfer.sets } : transfer;
+    for (const sets of [removed, added])
       for (const { name, type, data } of sets) {
         const label = type === "TXT" ? metadataLabel(name, this.#zone) : undefined;
         if (label === undefined || isHostReportLabel(label)) continue;
-        const merged = merge(metadata.get(label) ?? [], data).sort();
-        if (merged.length === 0) metadata.delete(label);
-        else metadata.set(label, merged);
+        const texts = new Set(metadata.get(label));
+        for (const text of data)
+          if (sets === added ? texts.size === texts.add(text).size : !texts.delete(text)) return undefined;
+        if (texts.size === 0) metadata.delete(label);
+        else metadata.set(label, [...texts].sort());
+        yield;
       }
-    };
-    if (transfer.kind === "changes")
-      update(transfer.removed, (known, data) => {
-        const removed = new Set(data);
-        return known.filter((text) => !removed.has(text));
-      });
-    update(transfer.kind === "whole" ? transfer.sets : transfer.added, (known, data) => [...known, ...data]);
     return metadata;
   }
 
@@ -267,6 +270,7 @@ interface Draft {
   remove(set: RecordSet): boolean;
   /** @returns false if a record already exists */
   add(set: RecordSet): boolean;
+  hasSeveralPolicies(): boolean;
   /** Returns the resulting records, or `undefined` if none remain. */
   finish(): HostRecords | undefined;
 }
@@ -289,6 +293,7 @@ function draft(records: HostRecords | undefined): Draft {
       if (set.type === "TXT") ({ ttl } = set);
       return every(set, (of, text) => of.size !== of.add(text).size);
     },
+    hasSeveralPolicies: () => data.get("TXT")!.size > 1,
     finish() {
       const [policyText] = data.get("TXT")!;
       const [A, AAAA] = [[...data.get("A")!], [...data.get("AAAA")!]];

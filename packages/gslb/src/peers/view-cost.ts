@@ -5,6 +5,8 @@ import { labelCount } from "../resources/record-cost.ts";
 
 /** WKS, NXT, NSEC, NSEC3 and CSYNC, in which each bit of a bitmap becomes a word of text. */
 const bitmapTypes: ReadonlySet<number> = new Set([11, 30, 47, 50, 62]);
+/** A, SOA, TXT and AAAA, whose record sets are included in the cost of a name. */
+const usualTypes: ReadonlySet<number> = new Set([1, 6, 16, 28]);
 
 /** The records of one message of a transfer, while they are buffered and then converted to text. */
 export function receivedBytes(records: readonly WireRecord[]): number {
@@ -12,7 +14,7 @@ export function receivedBytes(records: readonly WireRecord[]): number {
   let previous: WireRecord | undefined;
   for (const record of records) {
     const { owner, type, rdata } = record;
-    if (previous === undefined || Buffer.compare(owner, previous.owner) !== 0)
+    if (previous === undefined || !usualTypes.has(type) || Buffer.compare(owner, previous.owner) !== 0)
       bytes += 2_048 + 8 * owner.length;
     bytes += 512 + (bitmapTypes.has(type) ? 100 : 8) * rdata.length;
     previous = record;
