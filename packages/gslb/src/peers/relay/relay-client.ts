@@ -52,6 +52,8 @@ const firstRoundFraction = 0.4;
 const freshIntervals = 2;
 /** Reports stop counting once the view has lagged behind them for this many query timeouts. */
 const maxLagTimeouts = 3;
+/** How long a single report can count because of the timeout that it states. */
+const maxReportMs = 30_000;
 
 /** A period in which the peer does not respond. Times are monotonic. */
 interface Silence {
@@ -64,7 +66,10 @@ interface Silence {
   validUntilMs: number;
   /** When a relay first reported a serial that has not been transferred. */
   laggingSinceMs?: number | undefined;
-  isTransferring: boolean;
+  /** The relays whose last transfer failed. */
+  readonly failed: Set<string>;
+  /** The running transfers. Retries have their own slot, or a faulty relay that responds first would block the others. */
+  readonly transfers: Set<"first" | "retry">;
 }
 
 interface ReceivedReport extends RelayReport {
@@ -101,7 +106,13 @@ export class RelayClient {
     if (this.#silence !== undefined) return;
     const { clock, tasks, heartbeatMs } = this.#options;
     const sinceMs = isSuspected ? clock.monotonicMs() : -Infinity;
-    const silence: Silence = { tasks: tasks.child(), sinceMs, validUntilMs: 0, isTransferring: false };
+    const silence: Silence = {
+      tasks: tasks.child(),
+      sinceMs,
+      validUntilMs: 0,
+      failed: new Set(),
+      transfers: new Set(),
+    };
     this.#silence = silence;
     silence.tasks.start("relay rounds", async (signal) => {
       await clock.sleep(heartbeatMs * (isSuspected ? firstRoundFraction : 1), signal);
@@ -167,25 +178,30 @@ export class RelayClient {
     const isFresh = isRecent && (sentAtMs - report.ageMs > silence.sinceMs || report.restartMs > 0);
     // Keep the relay in use while it works, because only it has the history for an IXFR.
     if (geoTag === silence.current?.geoTag || !this.#hasFreshReport(silence))
-      silence.current = isFresh ? { geoTag, atMs: clock.monotonicMs() } : undefined;
+      silence.current =
+        isFresh && !silence.failed.has(geoTag) ? { geoTag, atMs: clock.monotonicMs() } : undefined;
     if (report !== undefined)
       await this.#accept({ ...report, relay, server: verdict.server, sentAtMs }, silence);
     if (!isRecent) return "cannot help";
   }
 
   async #accept(report: ReceivedReport, silence: Silence): Promise<void> {
-    const { clock, transfer, onViewChange } = this.#options;
+    const { clock, deadlineMs, transfer, onViewChange } = this.#options;
     if (this.#validUntilMs(report, silence) <= clock.monotonicMs()) return;
     this.#reportContact(report, silence);
-    if (silence.isTransferring) return;
-    silence.isTransferring = true;
-    const { serial, server } = report;
+    const { serial, server, relay } = report;
+    const slot = silence.failed.has(relay.geoTag) ? "retry" : "first";
+    if (silence.transfers.has(slot)) return;
+    silence.transfers.add(slot);
     const result = await transfer
       .syncRelayed({ origin: this.#origin, serial, server }, silence.tasks.signal)
-      .finally(() => (silence.isTransferring = false));
-    if ("failure" in result) {
+      .finally(() => silence.transfers.delete(slot));
+    const isOverdue = clock.monotonicMs() - (silence.laggingSinceMs ?? Infinity) > deadlineMs;
+    silence.failed.delete(relay.geoTag);
+    if ("failure" in result || (result.isBehind && isOverdue)) {
       // Let another relay try.
-      if (report.relay.geoTag === silence.current?.geoTag) silence.current = undefined;
+      silence.failed.add(relay.geoTag);
+      if (relay.geoTag === silence.current?.geoTag) silence.current = undefined;
     } else if (result.change !== undefined) {
       silence.laggingSinceMs = undefined;
       onViewChange(result.change, sourceOf(report));
@@ -202,7 +218,8 @@ export class RelayClient {
     const restartWindowMs = restartMs > 0 ? Math.min(ageMs + restartMs, maxRestartMs) : 0;
     const toleranceMs = Math.max(timeoutMs, relay.timeoutMs, restartWindowMs);
     // A restart window lasts only while the relay confirms it.
-    return heartbeatMs + Math.min(heardAtMs + toleranceMs, sentAtMs + Math.max(timeoutMs, relay.timeoutMs));
+    const confirmedMs = Math.max(Math.min(timeoutMs, maxReportMs), relay.timeoutMs);
+    return heartbeatMs + Math.min(heardAtMs + toleranceMs, sentAtMs + confirmedMs);
   }
 
   #reportContact(report: ReceivedReport, silence: Silence): void {

@@ -399,3 +399,36 @@ test("a peer is kept if its view catches up by a direct transfer, while the rela
   await fleet.advance(20_000);
   assert.deepEqual(changes, ["fresh 192.0.2.20"]);
 });
+
+for (const fault of ["time out", "find no change"])
+  test(`a distant relay takes over from a near one whose transfers ${fault}`, async () => {
+    const fleet = await RelayFleet.open(four);
+    fleet.simulation.setLink("eu", "cz", { delayMs: { min: 40, max: 40 } });
+    const { transfers, replica } = fleet.at("eu");
+    const fetchZone = transfers.fetchZone.bind(transfers);
+    transfers.fetchZone = async (request) => {
+      if (request.primaries[0]!.address !== fleet.at("za").address) return fetchZone(request);
+      if (fault === "find no change") return fetchZone({ ...request, haveSerial: 1_000 });
+      await replica.node.runtime.clock.sleep(2_100);
+      return { kind: "unreachable", reason: "timed out" };
+    };
+    const changes = fleet.watch("eu", "us");
+    fleet.simulation.partition("eu", "us");
+    await fleet.advance(4_000);
+    assert.equal(fleet.session("eu", "us").contact.via, "za");
+    fleet.publish("us", ["192.0.2.20"]);
+    await fleet.advance(20_000);
+    assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+  });
+
+test("a report with a huge timeout keeps a dead peer for about 30 s", async (t) => {
+  const fleet = await relayed(three);
+  const session = fleet.session("za", "us");
+  const report = { ...session.relayReport!, timeoutMs: 2e9 };
+  const { mock } = t.mock.getter(session, "relayReport", () => report);
+  await fleet.advance(1_000);
+  mock.restore();
+  fleet.at("us").replica.node.pause();
+  await fleet.advance(31_000);
+  assert.equal(fleet.seen("eu", "us"), usDown);
+});
