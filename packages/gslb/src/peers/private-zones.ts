@@ -21,6 +21,7 @@ export interface PrivateZones {
   readonly soaSections: (origin: string) => Partial<Pick<Message, "answers" | "additional">> | undefined;
 }
 
+const formatError = 1;
 const refused = 5;
 /** The offset of the first label's text in a query: after the header and the label's length. */
 const firstLabelAt = 13;
@@ -34,7 +35,17 @@ export function servePrivateZones(
   const transfers = new TransferServer({ clock, zones: { zone }, policy: { allows: () => true } });
 
   async function* answer(request: VerifiedRequest): AsyncIterable<Uint8Array> {
-    const { id, questions, edns } = parseMessage(request.message);
+    let query: Message;
+    try {
+      query = parseMessage(request.message);
+    } catch {
+      return yield composeMessage({
+        id: Buffer.from(request.message).readUInt16BE(),
+        response: true,
+        rcode: formatError,
+      });
+    }
+    const { id, questions, edns } = query;
     const { name = ".", type } = questions[0] ?? {};
     if (type === "AXFR" || type === "IXFR") {
       await beforeTransfer?.(foldNameText(name));
