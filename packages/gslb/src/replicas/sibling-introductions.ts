@@ -32,7 +32,9 @@ export class SiblingIntroductions {
   siblings(): readonly Endpoint[] {
     const { lostSeconds, isCatchingUp } = this.#options.contact.state;
     if (lostSeconds === 0 && !isCatchingUp) this.#introduced = [];
-    return [...this.#options.cached(), ...this.#introduced];
+    const cached = this.#options.cached();
+    const others = this.#introduced.filter(({ address }) => !cached.some((each) => each.address === address));
+    return [...cached, ...others];
   }
 
   /** Resolves when the replica has acknowledged the NOTIFY, or after the last retry. */
