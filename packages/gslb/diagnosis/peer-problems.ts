@@ -70,7 +70,7 @@ function linkFault(peer: PeerLinkState): PeerFault | undefined {
     return warning(
       "PeerTooLarge",
       `${text}; ${oversizedPeerEffect}`,
-      `To restore transfers, ${oversizedPeerRemedy}.`,
+      `To restore transfers, ${oversizedPeerRemedy(transferFailure)}.`,
     );
   return warning("TransferFailed", text, "Expose its DNS port over TCP.");
 }

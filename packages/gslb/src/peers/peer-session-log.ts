@@ -56,7 +56,7 @@ export class PeerSessionLog {
         ...this.#fields,
         reason: failure,
         effect: oversizedPeerEffect,
-        remedy: oversizedPeerRemedy,
+        remedy: oversizedPeerRemedy(failure),
       });
     log.warn("zone transfer from a peer failed; querying each host over UDP instead", {
       ...this.#fields,

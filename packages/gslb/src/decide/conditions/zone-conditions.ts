@@ -100,7 +100,7 @@ function peersReachable(facts: ZoneFacts): ConditionOutcome {
       return { type, status: "False", reason: "PeerRelayed", message };
     }
     if (oversized.length > 0) {
-      const message = `the zone of ${oversized.join(", ")} is too large to transfer; ${oversizedPeerEffect}; ${oversizedPeerRemedy}`;
+      const message = `the zone of ${oversized.join(", ")} is too large to transfer; ${oversizedPeerEffect}; ${oversizedPeerRemedy(...oversized)}`;
       return { type, status: "False", reason: "PeerTooLarge", message };
     }
     if (failedTransfers.length > 0) {
