@@ -57,6 +57,7 @@ export type { ObjectRef } from "./client/resource-path.ts";
 export { readingOf } from "./client/object-reading.ts";
 export type { CompactVersion, ObjectFormat, ObjectReading, ObjectSpan } from "./client/object-reading.ts";
 export type { RawWatchEvent, WireFormat, WireFormatOfKind, WireReader } from "./client/wire-format.ts";
+export { truncatedMapOf, type MapLimit } from "./client/map-limit.ts";
 export { unknownFields } from "./client/unknown-fields.ts";
 export type { RawWatch } from "./client/watch-stream.ts";
 export { Informer } from "./informer/informer.ts";

@@ -18,6 +18,7 @@ import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
+import { limitMaps, withMapLimit } from "./map-limit.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf, type RequestSubject } from "./request-subject.ts";
@@ -129,8 +130,9 @@ export class KubeClient implements AsyncDisposable {
     const { compressed } = options;
     const format = options.wireFormat?.of(type);
     const exchange: Exchange = { method: "GET", target, subject, format, compressed };
+    const onRead = (item: ObjectReading): void => onItem(limitMaps(item, options.mapLimit));
     return readRawList(
-      { clock: this.#clock, transport: this.#transport, type, onItem },
+      { clock: this.#clock, transport: this.#transport, type, onItem: onRead },
       { exchange, signal: options.signal, deadlineMs: options.deadlineMs ?? this.#deadlineMs },
     );
   }
@@ -146,7 +148,7 @@ export class KubeClient implements AsyncDisposable {
   /** Like `watch`, but does not decode the objects. */
   async watchRaw(type: ResourceType, options: WatchOptions & RawOptions = {}): Promise<RawWatch> {
     const source = await this.#openWatch(type, options);
-    const watch = openRawWatch(source, type);
+    const watch = withMapLimit(openRawWatch(source, type), options.mapLimit);
     return options.decodeAhead === true && source.format === undefined
       ? decodeAhead(watch, this.#parser, options.signal)
       : watch;

@@ -35,6 +35,6 @@ export function checkNamespace(
  */
 export function checkNoUnknownFields(object: ObjectLike, subject: RequestSubject): void {
   if (isFullyDecoded(object)) return;
-  const message = `the cached object omits ${unknownFieldsOf(object)} of its fields, which an update would delete; read it with get first, or use patch`;
+  const message = `the cached object omits ${unknownFieldsOf(object) || "some"} of its fields, which an update would delete; read it with get first, or use patch`;
   throw new ApiError({ subject, reason: "InvalidRequest", message });
 }

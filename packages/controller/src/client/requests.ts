@@ -1,4 +1,5 @@
 import type { Json, KubeObject, ObjectLike, Status } from "@meridian/kube";
+import type { MapLimit } from "./map-limit.ts";
 import type { WireFormat } from "./wire-format.ts";
 
 /** Options common to all requests. */
@@ -37,6 +38,8 @@ export interface RawOptions {
   readonly compressed?: boolean | undefined;
   /** For a watch. See `InformerOptions.decodeAhead`. */
   readonly decodeAhead?: boolean | undefined;
+  /** See `InformerOptions.mapLimit`. */
+  readonly mapLimit?: MapLimit | undefined;
 }
 
 /** Selects objects in a collection. */

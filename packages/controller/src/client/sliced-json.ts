@@ -20,7 +20,7 @@ interface Part {
 }
 
 /** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
-const depthMax = 4;
+const depthMax = 7;
 const keysPerStep = 2_000;
 const comma = 0x2c;
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];

@@ -1,3 +1,5 @@
+import { truncatedMapOf } from "./map-limit.ts";
+
 /**
  * A property of objects decoded with a schema (protobuf): the number of fields that the schema does not know. Those
  * fields are missing from the object, so an update would delete them on the server. `{ ...object }` keeps the property.
@@ -11,5 +13,5 @@ export function unknownFieldsOf(object: object): number {
 
 /** Whether the object was decoded without dropping any field. */
 export function isFullyDecoded(object: object | undefined): boolean {
-  return object === undefined || unknownFieldsOf(object) === 0;
+  return object === undefined || (unknownFieldsOf(object) === 0 && truncatedMapOf(object) === undefined);
 }

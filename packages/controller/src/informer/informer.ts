@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { KubeObject, ObjectLike, ResourceType } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
+import type { MapLimit } from "../client/map-limit.ts";
 import { readingOf } from "../client/object-reading.ts";
 import { describeTarget } from "../client/resource-path.ts";
 import type { WireFormat } from "../client/wire-format.ts";
@@ -90,10 +91,14 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
    * before a handler gets those. Later events wait meanwhile.
-   * Use it if a filter, index or handler decodes every object. A transform other than `dropManagedFields` would decode
-   * the object again. Default false.
+   * Use it if a filter, index or handler decodes every object. A transform then gets a frozen object. Default false.
    */
   readonly decodeAhead?: boolean;
+  /**
+   * Truncates the maps in a JSON object's `metadata` and `spec` before it is decoded, and may empty its `managedFields`.
+   * `truncatedMapOf` identifies such an object, and `client.update` rejects it. Default: no limit.
+   */
+  readonly mapLimit?: MapLimit;
   /**
    * Called for each failed list or watch. Returning `stop` makes `run` reject with the error. By default every failure
    * is retried: even a 403 clears once the RBAC permission is granted.
@@ -480,6 +485,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       compressed: this.#options.compressed ?? true,
       secondConnection: this.#options.secondConnection,
       decodeAhead: this.#options.decodeAhead,
+      mapLimit: this.#options.mapLimit,
       onFailure: this.#options.onFailure,
     });
   }

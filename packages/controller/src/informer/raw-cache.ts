@@ -106,8 +106,8 @@ export class RawCache<T extends ObjectLike> {
     return withoutManagedFields === undefined ? this.#remover.cut(reading) : withoutManagedFields(reading);
   }
 
-  #decode({ format, octets: bytes, start, end }: ObjectReading): T {
-    return this.#complete(format.decode(bytes, start, end)) as T;
+  #decode({ format, octets: bytes, start, end, decoded }: ObjectReading): T {
+    return this.#complete(decoded === undefined ? format.decode(bytes, start, end) : { ...decoded }) as T;
   }
 
   /** If the transform fails, the object is cached untransformed, which is better than omitting it. */

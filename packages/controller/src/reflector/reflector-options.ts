@@ -1,5 +1,6 @@
 import type { ResourceType } from "@meridian/kube";
 import type { KubeClient } from "../client/kube-client.ts";
+import type { MapLimit } from "../client/map-limit.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireFormat } from "../client/wire-format.ts";
 import type { Failure } from "./failure.ts";
@@ -39,6 +40,7 @@ export interface ReflectorOptions {
   readonly compressed?: boolean | undefined;
   readonly secondConnection?: boolean | undefined;
   readonly decodeAhead?: boolean | undefined;
+  readonly mapLimit?: MapLimit | undefined;
   /** Called for each failure. If it throws, the error is logged and ignored. */
   readonly onFailure?: ((error: unknown, about: FailureNotice) => FailureVerdict) | undefined;
 }

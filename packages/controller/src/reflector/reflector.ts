@@ -95,12 +95,12 @@ export class Reflector {
 
   /** Lists the collection without affecting the watch or the target. A reading is valid only during the call. */
   async listBesideWatch(onItem: (reading: ObjectReading) => void, signal: AbortSignal): Promise<void> {
-    const { client, type, pageSize, wireFormat, compressed } = this.#options;
+    const { client, type, pageSize, wireFormat, compressed, mapLimit } = this.#options;
     const limit = Math.min(pageSize || Infinity, pageSizeBesideWatch);
     let continueToken: string | undefined;
     do {
       await this.#clock.garbageCollection?.();
-      const query = { ...this.#selection, signal, wireFormat, compressed, limit, continueToken };
+      const query = { ...this.#selection, signal, wireFormat, compressed, mapLimit, limit, continueToken };
       continueToken = (await client.listRaw(type, query, onItem)).continue;
     } while (continueToken !== undefined && continueToken !== "");
   }
@@ -136,7 +136,7 @@ export class Reflector {
     place: Extract<ReflectorPlace, { readonly at: "empty" | "listing" }>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, type, pageSize, target, wireFormat, compressed } = this.#options;
+    const { client, type, pageSize, target, wireFormat, compressed, mapLimit } = this.#options;
     if (place.at === "empty") {
       target.discard();
       this.#relistCause = undefined;
@@ -146,6 +146,7 @@ export class Reflector {
       signal,
       wireFormat,
       compressed,
+      mapLimit,
       limit: isPaged(place) ? pageSize : undefined,
       // A continue token already encodes the version, and the server rejects a request with both.
       continueToken: place.at === "listing" ? place.continueToken : undefined,
@@ -166,7 +167,7 @@ export class Reflector {
     place: Extract<ReflectorPlace, { readonly at: "streaming" | "watching" }>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, type, target, wireFormat, secondConnection, decodeAhead } = this.#options;
+    const { client, type, target, wireFormat, secondConnection, decodeAhead, mapLimit } = this.#options;
     target.discard();
     using deadline = deadlineSignal(this.#clock, { signal });
     let stream: RawWatch;
@@ -177,6 +178,7 @@ export class Reflector {
         wireFormat,
         secondConnection,
         decodeAhead,
+        mapLimit,
         timeoutSeconds: 300 + Math.floor(this.#random.float() * 301),
         resourceVersion: place.version === "" ? undefined : place.version,
         ...(place.at === "streaming"
