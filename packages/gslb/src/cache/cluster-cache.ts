@@ -86,7 +86,7 @@ export class ClusterCache implements ReferenceSource {
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields, { decodeAhead: true });
-    this.services = informer(serviceType, trimService);
+    this.services = informer(serviceType, trimService, { decodeAhead: true });
     // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
     this.#exposure = new ExposureIndex(this.services);

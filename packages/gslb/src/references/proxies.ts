@@ -68,8 +68,7 @@ export function proxiesAmong(
   const candidates = services.flatMap((service) => {
     const all = service.spec?.ports ?? [];
     reads.spendOnService(objectKey(service.metadata), 8 + all.length);
-    const ofProtocol = all.filter((port) => (port.protocol ?? "TCP") === protocol);
-    const ports = candidatePorts(ofProtocol, wantedNames, [...numbers, ...httpPort.numbers]);
+    const ports = candidatePorts(all, { protocol, names, numbers: [...numbers, ...httpPort.numbers] });
     return ports.length > 0 ? { service, ports } : [];
   });
   for (const rule of rules) {

@@ -19,7 +19,7 @@ import {
 import { withAddressHealth } from "./addresses/address-health.ts";
 import { hostAddresses } from "./addresses/host-addresses.ts";
 import { resolveInSteps, resolveReference } from "./resolve-reference.ts";
-import { candidatePorts } from "./service-ports.ts";
+import { candidatePorts, slicesServing } from "./service-ports.ts";
 
 const times = <T>(count: number, make: (index: number) => T) =>
   Array.from({ length: count }, (_, index) => make(index));
@@ -326,7 +326,29 @@ test("a long list of ports is narrowed to those that can match", () => {
     { port: 9001, targetPort: 8080 },
     { port: 9002, targetPort: "http" },
   ];
-  assert.deepEqual(candidatePorts([...ports(5_000), ...wanted], new Set(["web"]), [8080]), wanted);
+  const all = [...ports(5_000), { name: "dns", port: 8080, protocol: "UDP" as const }, ...wanted];
+  assert.deepEqual(candidatePorts(all, { protocol: "TCP", names: ["web", "dns"], numbers: [8080] }), wanted);
+});
+
+test("a long list of ports is not read again for each listener", () => {
+  let reads = 0;
+  const all = new Proxy(
+    times(5_000, (at) => ({ name: `p${at}`, port: 1 + at })),
+    { get: (list, key): unknown => (reads++, Reflect.get(list, key)) },
+  );
+  const lookUp = (port: number) => {
+    const [found] = candidatePorts(all, { protocol: "TCP", names: [], numbers: [port] });
+    assert.equal(found?.port, port);
+    slicesServing(
+      { apiVersion: "v1", kind: "Service", metadata: {}, spec: { ports: all } },
+      [],
+      [found.name!],
+    );
+  };
+  lookUp(1);
+  reads = 0;
+  for (let port = 2; port <= 64; port++) lookUp(port);
+  assert.ok(reads < 1_000, `${reads} reads`);
 });
 
 test("dependencies on long names are short and distinct", () => {

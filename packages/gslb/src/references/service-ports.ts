@@ -1,5 +1,6 @@
 import type { EndpointSlice, Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
+import type { ProxyPort } from "../decide/gslb-snapshot.ts";
 import { endpointSummary, type EndpointSummary } from "../decide/health/health.ts";
 import { memoizedLengthMin, memoizeOnList } from "../decide/memoize-on-list.ts";
 
@@ -26,18 +27,16 @@ export function slicesServing(
   names?: readonly string[],
 ): readonly SliceSummary[] {
   const all = spec?.ports ?? [];
-  const used = names && new Set(names);
-  const wanted = all.filter((port) => used?.has(nameOf(port)) ?? true);
-  if (wanted.length === 0) return slices;
-  const wantedNames = new Set(wanted.map(nameOf));
-  let allNames: ReadonlySet<string> | undefined;
+  const positions = positionsByName(all);
+  const used = names && new Set(names.filter((name) => positions.has(name)));
+  const wantedNames = used ?? positions;
+  if (wantedNames.size === 0) return slices;
+  const wanted = used === undefined ? all : [...used].map((name) => all[positions.get(name)!]!);
   const hasNumericTarget = !wanted.every(hasNamedTarget);
   return slices.filter(({ ports }) => {
     if (ports.some((port) => wantedNames.has(nameOf(port)))) return true;
     // ingress-nginx falls back to a numeric target port, so a hand-written slice need not list the port.
-    return (
-      hasNumericTarget && !ports.some((port) => (allNames ??= new Set(all.map(nameOf))).has(nameOf(port)))
-    );
+    return hasNumericTarget && !ports.some((port) => positions.has(nameOf(port)));
   });
 }
 
@@ -57,6 +56,8 @@ export function targetPortsIn(slices: readonly SliceSummary[]): (port: ServicePo
 
 /** Limits each kind of match in `candidatePorts`. */
 const candidatesMax = 100;
+/** Stands for any named target port in `portNumbers`. */
+const namedTarget = -1;
 
 /**
  * Narrows a long list to the ports that may have one of these names or numbers, as their own or their target's. Any namespace
@@ -64,16 +65,45 @@ const candidatesMax = 100;
  */
 export function candidatePorts(
   ports: readonly ServicePort[],
-  names: ReadonlySet<string>,
-  numbers: readonly number[],
+  { protocol, names, numbers }: Required<Pick<ProxyPort, "protocol" | "names" | "numbers">>,
 ): readonly ServicePort[] {
-  if (ports.length <= candidatesMax) return ports;
-  let [numericTargets, namedTargets] = [0, 0];
-  return ports.filter(({ name = "", port, targetPort }) => {
-    if (numbers.includes(port) || (names.size > 0 && names.has(name))) return true;
-    if (typeof targetPort === "string") return ++namedTargets <= candidatesMax;
-    return targetPort !== undefined && numbers.includes(targetPort) && ++numericTargets <= candidatesMax;
-  });
+  const hasProtocol = (port: ServicePort): boolean => (port.protocol ?? "TCP") === protocol;
+  if (ports.length <= candidatesMax) return ports.filter(hasProtocol);
+  const { own, targets } = memoizeOnList(ports, ["numbers", protocol], () => portNumbers(ports, hasProtocol));
+  const positions = new Set([
+    ...names.flatMap((name) => positionsByName(ports).get(name) ?? []),
+    ...numbers.flatMap((number) => positionsOf(number, own)),
+    ...[...numbers, namedTarget].flatMap((number) => positionsOf(number, targets)),
+  ]);
+  return [...positions]
+    .sort((a, b) => a - b)
+    .map((at) => ports[at]!)
+    .filter(hasProtocol);
+}
+
+/** Typed arrays, which are small and can be searched in microseconds. Ports that are not included have 0. */
+function portNumbers(
+  ports: readonly ServicePort[],
+  isIncluded: (port: ServicePort) => boolean,
+): Readonly<Record<"own" | "targets", Int32Array>> {
+  const [own, targets] = [new Int32Array(ports.length), new Int32Array(ports.length)];
+  for (const [at, each] of ports.entries()) {
+    if (!isIncluded(each)) continue;
+    own[at] = each.port;
+    targets[at] = typeof each.targetPort === "string" ? namedTarget : (each.targetPort ?? 0);
+  }
+  return { own, targets };
+}
+
+function positionsOf(number: number, numbers: Int32Array): readonly number[] {
+  const positions: number[] = [];
+  let at = -1;
+  while (positions.length < candidatesMax && (at = numbers.indexOf(number, at + 1)) >= 0) positions.push(at);
+  return positions;
+}
+
+function positionsByName(ports: readonly ServicePort[]): ReadonlyMap<string, number> {
+  return memoizeOnList(ports, ["names"], () => new Map(ports.map((port, at) => [nameOf(port), at])));
 }
 
 function portsByName(slices: readonly SliceSummary[]): ReadonlyMap<string, readonly number[]> {
