@@ -75,9 +75,9 @@ export class GslbAdmission {
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
     const addressCount = this.#addressCounts.get(key) ?? heldAddresses.length;
     const heldHosts = new Set(status?.servers?.map(hostOf));
-    const held = servers.filter((server) => heldHosts.has(hostOf(server)));
-    const newHosts =
-      held.length === servers.length ? [] : servers.map(hostOf).filter((host) => !heldHosts.has(host));
+    const hosts = servers.map(hostOf);
+    const held = servers.filter((_, at) => heldHosts.has(hosts[at]!));
+    const newHosts = held.length === servers.length ? [] : hosts.filter((host) => !heldHosts.has(host));
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addressCount);
     const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
@@ -192,7 +192,7 @@ export function identityOf({ metadata }: Gslb): Omit<Demand, "bytes" | "heldByte
 
 /** The status is limited too, because its hosts are served if the reference does not resolve. */
 function withHosts({ gslb, resolved }: Requested, hosts: ReadonlySet<string>): Requested {
-  const isKept = (server: GslbServer): boolean => hosts.has(hostOf(server));
+  const isKept = (server: GslbServer): boolean => hosts.size > 0 && hosts.has(hostOf(server));
   const { outcome } = resolved;
   if (outcome.kind === "resolved")
     return {

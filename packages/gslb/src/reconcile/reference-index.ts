@@ -85,9 +85,11 @@ export class ReferenceIndex {
   covers(key: string, reads: RecordedReads): boolean {
     const entry = this.#entries.get(key);
     const selectors = new Set(entry?.selections.map(({ selector }) => formatLabelSelector(selector)));
+    const known = new Set(entry?.objects);
     return (
-      [...reads.objects].every((object) => this.#readersOf(object).some((keys) => keys.has(key))) &&
-      reads.selections.every(({ selector }) => selectors.has(formatLabelSelector(selector)))
+      [...reads.objects].every(
+        (each) => known.has(each) || widenings.some((widen) => known.has(widen(each))),
+      ) && reads.selections.every(({ selector }) => selectors.has(formatLabelSelector(selector)))
     );
   }
 
