@@ -272,6 +272,51 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     }
   });
 
+  test("a host fails over while its objects have too many labels, and no label is lost", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    const patch = async (kind: string, body: object, name = "web") => {
+      await writeFile(`${folder}/patch.json`, JSON.stringify(body));
+      await cluster.kubectl(`-n e2e patch ${kind} ${name} --type=merge --patch-file=${folder}/patch.json`);
+    };
+    const get = (kind: string, path: string) =>
+      cluster.kubectl(`-n e2e get ${kind} web -o jsonpath={${path}}`);
+    const labels = (value: string | null) =>
+      Object.fromEntries(Array.from({ length: 6_000 }, (_, index) => [`a${index}`, value]));
+    const kinds = ["gslbs.k8gb.io", "ingress", "dnsendpoint"];
+    await patch("ingress", { metadata: { labels: { tier: "web" } } });
+    await patch("gslbs.k8gb.io", { spec: { resourceRef: { name: null, matchLabels: { tier: "web" } } } });
+    await using operator = await cluster.startOperator();
+    await eventually("the status is written", async () =>
+      assert.match(await get("gslbs.k8gb.io", ".status.serviceHealth"), /"Healthy"/),
+    );
+
+    for (const kind of kinds) await patch(kind, { metadata: { labels: labels("") } });
+    await untilLogged(operator.container, /metadata.labels of DNSEndpoint e2e\/web has over 5000 entries/);
+    for (const ready of [false, true]) {
+      await patch(
+        "endpointslice",
+        { endpoints: [{ addresses: ["10.0.0.1"], conditions: { ready } }] },
+        "web-1",
+      );
+      await operator.untilAnswered(`localtargets-${hostOf(application)}`, ready ? ["192.0.2.1"] : []);
+      await eventually("the limit is reported", async () => {
+        const conditions = await get("gslbs.k8gb.io", ".status.conditions");
+        assert.match(conditions, /cannot be checked.*metadata.labels of Ingress e2e\/web/);
+        assert.match(conditions, /the operator rejected the DNSEndpoint/);
+        assert.match(await operator.metrics(), /^meridian_budget_refused\{.*limit="map"\} 1$/m);
+      });
+    }
+    for (const kind of kinds) {
+      assert.equal((await get(kind, ".metadata.labels")).match(/"a\d+"/g)?.length, 6_000);
+      await patch(kind, { metadata: { labels: labels(null) } });
+    }
+    await eventually("the reports have ended", async () => {
+      assert.doesNotMatch(await get("gslbs.k8gb.io", ".status.conditions"), /5000 entries/);
+      assert.doesNotMatch(await operator.metrics(), /limit="map"/);
+    });
+  });
+
   test("a host keeps following its Service after its Ingress has become too complex, also after a restart", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);

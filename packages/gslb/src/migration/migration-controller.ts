@@ -32,7 +32,9 @@ import {
 } from "../resources/legacy-gslb.ts";
 import { kindName } from "../resources/object-kind.ts";
 import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
+import { throwIfTruncated } from "../resources/truncated-maps.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
+import { rejectedBy } from "../text/stored-messages.ts";
 import { canonicalGslb, isEmbedding, specDifferences } from "./canonical-gslb.ts";
 import { decideMigration, type MigrationStep } from "./migration-step.ts";
 
@@ -169,6 +171,7 @@ export class LegacyMigrationController {
     const key = objectKey(legacy.metadata);
     const successor = canonicalGslb(legacy);
     try {
+      throwIfTruncated(legacy);
       await client.create(gslbType, successor, { dryRun: true, signal });
       await this.#ensureIngress(legacy, signal);
       await this.#detachIngress(legacy, signal);
@@ -178,7 +181,7 @@ export class LegacyMigrationController {
       // Its watch event triggers the next step.
       if (isAlreadyExists(error)) return undefined;
       if (!isWriteRejected(error)) throw error;
-      const message = `the API server rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
+      const message = `${rejectedBy(error.message)} rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
       const note: EventNote = { type: "Warning", reason: "LegacyMigrationRefused", message };
       this.#recordOnce(legacy, { once: message, note });
       return { requeueAfterMs: rejectedRetryMs };

@@ -92,7 +92,7 @@ export function describeCluster(
 /** Gslbs come last, because their conditions report them too. */
 export function overBudgetObjects(budgets: Budgets): readonly OverBudgetObject[] {
   const rank = ({ kind, limit }: OverBudgetObject): number =>
-    limit === "cache" ? 1 : refusedKindRanks[kind]!;
+    limit === "cache" || limit === "map" ? 1 : refusedKindRanks[kind]!;
   return [...budgetReadings(budgets).values()]
     .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))

@@ -94,7 +94,13 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   // This cluster.
   const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
   const cacheBudget =
-    config.budget && new CacheBudget(runtime, { limits: config.budget, exemptNamespace: namespace, events });
+    config.budget &&
+    new CacheBudget(runtime, {
+      limits: config.budget,
+      exemptNamespace: namespace,
+      events,
+      geoTags: [geoTag, ...peerGeoTags],
+    });
   const budget = config.budget && new BudgetLedger(runtime, config.budget);
   cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
   const { deletionGraceSeconds } = config;

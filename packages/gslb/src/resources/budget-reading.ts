@@ -20,7 +20,7 @@ export interface OverBudgetObject {
   /** Empty for those three. */
   readonly namespace: string;
   readonly name: string;
-  /** `object`, `namespace`, `total`, `cache`, `addresses`, `outside-probes` or `outside-reports`. */
+  /** `object`, `namespace`, `total`, `cache`, `map`, `addresses`, `outside-probes` or `outside-reports`. */
   readonly limit: string;
   /** Names the object, the limit and the remedy. */
   readonly message: string;

@@ -6,6 +6,7 @@ import { backgroundClock } from "@meridian/runtime/internal";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
+import { hasTruncatedMetadata, throwIfTruncated } from "../resources/truncated-maps.ts";
 import { isWriteRejected } from "./api-errors.ts";
 import {
   decisionAnnotator,
@@ -43,6 +44,8 @@ export class EndpointClient {
   async write(write: EndpointWrite): Promise<void> {
     const { desired, current, decisions } = write;
     const key = objectKey(desired.metadata);
+    // A truncated spec is replaced anyway.
+    if (hasTruncatedMetadata(current)) throwIfTruncated(current);
     if (this.#unannotated.has(key) && deepEqual(current?.spec?.endpoints, desired.spec?.endpoints)) {
       await this.#write(write, withoutDecisions);
       return;

@@ -1,10 +1,11 @@
-import { dropManagedFields, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
+import { type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
 import { objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { isStaleWrite } from "./api-errors.ts";
 import { conditionEvents, eventSubjects } from "./gslb-events.ts";
 import { isSameStatus } from "./same-status.ts";
@@ -46,14 +47,16 @@ export class GslbClient {
     const key = objectKey(gslb.metadata);
     const cached = this.#options.cache.gslbs.lister.get(key);
     if (await this.#isSame(gslb.status, desired)) return true;
+    // The API server ignores the metadata and spec in a status update, so their maps may be truncated.
+    const { apiVersion, kind, metadata, spec } = gslb;
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),
-        { ...gslb, status: desired },
+        { apiVersion, kind, metadata, ...omitUndefined({ spec }), status: desired },
         { signal },
       );
       const isPruned = !(await this.#isSame(written.status, desired));
-      if (cached !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), cached });
+      if (cached !== undefined) this.#written.set(key, { gslb: withStatusOf(written, gslb), cached });
       if (isPruned) this.#statuses.set(key, desired, written);
       else this.#statuses.forget(key);
     } catch (error) {
@@ -94,4 +97,16 @@ export class GslbClient {
     this.#written.delete(key);
     return cached;
   }
+}
+
+/** Takes only what a status update changes, because the response has what the informer cache omits. */
+function withStatusOf(
+  { metadata: { resourceVersion }, status }: Gslb,
+  { status: _old, ...gslb }: Gslb,
+): Gslb {
+  return {
+    ...gslb,
+    metadata: { ...gslb.metadata, ...omitUndefined({ resourceVersion }) },
+    ...omitUndefined({ status }),
+  };
 }

@@ -59,3 +59,8 @@ export function isNoResponse(reason: string | undefined): reason is string {
 export function isTooLarge(message = ""): boolean {
   return /request (entity|is) too large|(message|body is) larger than/i.test(message);
 }
+
+/** Who rejected a write, given the error's message. See `throwIfTruncated`. */
+export function rejectedBy(message: string): string {
+  return message.includes("the operator ignores the rest") ? "the operator" : "the API server";
+}

@@ -23,12 +23,16 @@ import {
 } from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf } from "./cache-cost.ts";
+import { mapLimitFor } from "./map-limit.ts";
+import { TruncationReports } from "./truncation-reports.ts";
 
 export interface CacheBudgetOptions {
   readonly limits: CacheLimits;
   /** The operator's own namespace, whose objects are always cached. */
   readonly exemptNamespace: string;
   readonly events: Pick<EventRecorder, "record">;
+  /** The configured clusters, whose weights are kept in a truncated map. */
+  readonly geoTags?: readonly string[];
 }
 
 interface CacheBudgetEvents {
@@ -53,6 +57,7 @@ interface Tracked {
   };
   readonly demands: Map<string, CacheDemand>;
   readonly omitted: Set<string>;
+  readonly truncations: TruncationReports;
   /** Omitted objects that have been admitted again. One from a list is readable only when that list ends. */
   readonly returning: Set<string>;
   /** Whether an omitted object fits now, and waits for a list. */
@@ -112,7 +117,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         message: this.#describe(firstOmitted),
       };
     });
-    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes, refused };
+    const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
+    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes, refused: [...refused, ...truncated] };
   }
 
   /** The size that the caches may have now. */
@@ -145,10 +151,15 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
     const informer = new Informer<T>(this.#runtime, {
       ...options,
+      mapLimit: mapLimitFor(this.#options.geoTags ?? []),
       filter: {
-        admits: (object, json) =>
-          object.metadata.namespace === this.#options.exemptNamespace ||
-          this.#admits(tracked, cacheDemandOf(object, json, options.type.kind)),
+        admits: (object, json) => {
+          tracked.truncations.update(object);
+          return (
+            object.metadata.namespace === this.#options.exemptNamespace ||
+            this.#admits(tracked, cacheDemandOf(object, json, options.type.kind))
+          );
+        },
         onDelete: (key) => this.#forget(tracked, key),
         onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
       },
@@ -196,6 +207,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       informer,
       demands: new Map(),
       omitted: new Set(),
+      truncations: new TruncationReports(this.#runtime.log, this.#options.events),
       returning: new Set(),
       isIncomplete: false,
       nextFetchAtMs: -Infinity,
@@ -262,7 +274,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #onListed(tracked: Tracked, isDeleted: (key: string) => boolean): void {
-    for (const key of tracked.demands.keys()) if (isDeleted(key)) this.#forget(tracked, key);
+    for (const key of [...tracked.demands.keys(), ...tracked.truncations.keys()])
+      if (isDeleted(key)) this.#forget(tracked, key);
     tracked.returning.clear();
     this.#afterList(tracked);
   }
@@ -275,6 +288,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #forget(tracked: Tracked, key: string): void {
+    tracked.truncations.forget(key);
     const demand = tracked.demands.get(key);
     if (demand === undefined) return;
     tracked.demands.delete(key);

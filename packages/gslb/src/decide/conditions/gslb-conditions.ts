@@ -9,7 +9,7 @@ import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gsl
 import type { Steps } from "../../tasks/steps.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { joinMessages } from "../../text/short-text.ts";
-import { isTooLarge } from "../../text/stored-messages.ts";
+import { isTooLarge, rejectedBy } from "../../text/stored-messages.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -344,7 +344,7 @@ function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutc
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",
-      message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
+      message: `${rejectedBy(snapshot.endpointRefusal)} rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
     });
   return records === undefined
     ? outcome("Programmed", "False", {

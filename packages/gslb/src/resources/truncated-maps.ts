@@ -1,0 +1,39 @@
+import { truncatedMapOf } from "@meridian/controller";
+import { objectKey, unprocessable, type KubeObject, type LabelSelector } from "@meridian/kube";
+
+/** The entries of each map that an informer caches. The weight labels of a full record set fit. */
+export const mapEntriesMax = 5_000;
+
+/** `undefined` if the cached object is complete. */
+export function truncationOf(object: KubeObject | undefined): string | undefined {
+  const path = truncatedMapOf(object);
+  if (object === undefined || path === undefined) return undefined;
+  return `${path} of ${object.kind} ${objectKey(object.metadata)} has over ${mapEntriesMax} entries, and the operator ignores the rest; remove the unused ones`;
+}
+
+/**
+ * Refuses a write that would lose the omitted entries. Reading the whole object first would delay other namespaces.
+ *
+ * @throws StatusError, which callers report like any other rejected write
+ */
+export function throwIfTruncated(object: KubeObject | undefined): void {
+  const truncation = truncationOf(object);
+  if (truncation !== undefined) throw unprocessable(truncation);
+}
+
+/** Not a valid label name, so no object has it. */
+const truncatedLabel = "(truncated)";
+
+/** Matches the `selectableLabels` of an object with a truncated map in its metadata. */
+export const truncatedSelector: LabelSelector = {
+  requirements: [{ key: truncatedLabel, operator: "=", values: [""] }],
+};
+
+export function selectableLabels(object: KubeObject): Readonly<Record<string, string>> | undefined {
+  const labels = object.metadata.labels ?? undefined;
+  return hasTruncatedMetadata(object) ? { ...labels, [truncatedLabel]: "" } : labels;
+}
+
+export function hasTruncatedMetadata(object: KubeObject | undefined): boolean {
+  return truncatedMapOf(object)?.startsWith("metadata.") === true;
+}
