@@ -42,6 +42,7 @@ export function serveMetrics(
     handler: metricsHandler(options),
     bodyBytesMax: 1024,
     connectionsMax: 64,
+    streamsMax: 16,
   });
 }
 

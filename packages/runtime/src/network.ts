@@ -138,6 +138,11 @@ export interface HttpServerOptions {
   readonly connectionsMax?: number;
   /** Maximum concurrent requests per connection. Exceeding it over HTTP/1.1 closes the connection. Default 1,000. */
   readonly streamsMax?: number;
+  /**
+   * Limit on the memory of all open requests and their unsent responses, except streamed responses. Above it, the
+   * connection that holds the most is closed. Default: 256 MiB, or four times `bodyBytesMax` if that is more.
+   */
+  readonly bufferedBytesMax?: number;
   /** Timeout for receiving a complete request. Default 120,000. */
   readonly requestMs?: number;
   /**

@@ -6,6 +6,7 @@ import type { Endpoint } from "../endpoint.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { plainText } from "../plain-text.ts";
+import { nodeClock } from "./node-clock.ts";
 import { readRequestBody, type NodeRequest } from "./request-body.ts";
 
 export type NodeResponse = ServerResponse | Http2ServerResponse;
@@ -21,8 +22,16 @@ export interface ExchangeOptions {
   readonly bodyBytesMax: number;
   readonly requestMs: number;
   readonly peer: Peer;
+  /** Called with each change of the memory that the exchange holds. */
+  readonly onBuffered: (bytes: number) => void;
   readonly log: Logger;
 }
+
+/** The approximate memory of an exchange without its headers and bodies. */
+const exchangeBytes = 6 * 1024;
+/** A larger response counts as this size, so that a response of any size can be sent. */
+const countedResponseBytesMax = 4 * 2 ** 20;
+const largeBodyBytes = 16 * 1024;
 
 /** One request and its response, on the server side. */
 export class HttpExchange {
@@ -37,6 +46,7 @@ export class HttpExchange {
   #resume: (() => void) | undefined;
   /** Whether the complete response was passed to Node. Node's own flags also report a cancelled stream as finished. */
   #answered = false;
+  #bufferedBytes = 0;
   #body: AsyncIterator<Uint8Array> | undefined;
 
   constructor(request: NodeRequest, response: NodeResponse, options: ExchangeOptions) {
@@ -53,10 +63,17 @@ export class HttpExchange {
   /** Ends the exchange, because its response or its connection has closed. */
   readonly onClose = (): void => {
     if (this.#isClosed) return;
+    this.#countBytes(-this.#bufferedBytes);
     this.#isClosed = true;
     if (!this.#answered) this.#abandon();
     this.#resume?.();
     this.#resolveClosed();
+  };
+
+  readonly #countBytes = (bytes: number): void => {
+    if (this.#isClosed) return;
+    this.#bufferedBytes += bytes;
+    this.#options.onBuffered(bytes);
   };
 
   /** Aborts the handler's signal. */
@@ -67,7 +84,12 @@ export class HttpExchange {
   /** Reads the request, calls the handler and sends the response. Resolves when the exchange ends; never rejects. */
   async run(): Promise<void> {
     try {
-      const body = await readRequestBody(this.#request, this.#options);
+      const { rawHeaders, url = "" } = this.#request;
+      this.#countBytes(rawHeaders.reduce((sum, text) => sum + text.length, exchangeBytes + url.length));
+      const body = await readRequestBody(this.#request, this.#options, this.#countBytes);
+      // Handle one large body per iteration of the event loop, so that other requests do not wait for all of them.
+      if (body.kind === "complete" && body.bytes.length > largeBodyBytes)
+        await nodeClock.sleep(0, this.#abort.signal).catch(() => {});
       if (this.#isClosed) return;
       if (body.kind === "too large") await this.#refuseBody(body.unread);
       else await this.#send(await this.#callHandler(body.bytes));
@@ -128,9 +150,12 @@ export class HttpExchange {
       writeHead(response, status, Object.assign({}, headers, lengthHeader(status, body)));
       this.#answered = true;
       response.end(body);
+      this.#countBytes(Math.min(body.length, countedResponseBytesMax));
     } else {
       writeHead(response, status, { ...headers });
       flushHead(response);
+      // A server may have tens of thousands of watches.
+      this.#countBytes(-exchangeBytes);
       await this.#sendStream(body[Symbol.asyncIterator]());
     }
   }

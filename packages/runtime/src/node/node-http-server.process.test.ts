@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 
 import { collect, toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import { silentLogger } from "../logger.ts";
+import { serveMetrics } from "../metrics-listener.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
 import type { HttpClientOptions, HttpHandler, HttpServer, HttpServerOptions } from "../network.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
@@ -169,6 +170,44 @@ describe("the HTTPS server", () => {
     third.session.destroy();
   });
 
+  for (const [name, count, headers, sentBytes] of [
+    ["incomplete bodies", 4, { ":method": "POST" }, 90_000],
+    ["unread responses", 4, {}, 0],
+    ["large headers", 15, { ":method": "POST", large: "x".repeat(20_000) }, 0],
+    ["open requests", 100, { ":method": "POST" }, 0],
+  ] as const)
+    it(`closes only the connection whose ${name} fill the buffers`, async () => {
+      const body = Uint8Array.from({ length: 90_000 }, (_, index) => index % 251);
+      const handler: HttpHandler = async (request) => ({
+        status: 200,
+        headers: {},
+        body: request.method === "GET" ? body : request.body,
+      });
+      await using server = await serve(handler, certificates.server, {
+        bodyBytesMax: 100_000,
+        bufferedBytesMax: 300_000,
+      });
+      const open = (settings = {}) =>
+        connectHttp2(`https://127.0.0.1:${server.local.port}`, { ca: certificates.caPem, settings }).on(
+          "error",
+          () => {},
+        );
+      const other = open();
+      await once(other, "connect");
+      const session = open({ initialWindowSize: 0 });
+      for (let index = 0; index < count; index++) {
+        const stream = session
+          .request(headers)
+          .on("error", () => {})
+          .resume();
+        if (sentBytes > 0) stream.write(new Uint8Array(sentBytes));
+      }
+      await new Promise((resolve) => session.once("close", resolve));
+      for (let index = 0; index < 5; index++)
+        assert.deepEqual(new Uint8Array(await collect(other.request({ ":method": "POST" }).end(body))), body);
+      other.destroy();
+    });
+
   it("stops serving a connection that floods it with stream resets", async () => {
     let requested = 0;
     const handler: HttpHandler = async () => {
@@ -228,6 +267,52 @@ describe("the plain HTTP server", () => {
       toText(await collect(socket as AsyncIterable<Uint8Array>)),
       /^HTTP\/1.1 413 .*connection: close/is,
     );
+  });
+
+  it("stops discarding a body that arrives in tiny chunks", async () => {
+    await using server = await serve(whoAmI);
+    const socket = connect(server.local.port, server.local.address).on("error", () => {});
+    socket.write(
+      `POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(3_000)}0\r\n\r\n`,
+    );
+    socket.end().resume();
+    await new Promise((resolve) => socket.once("close", resolve));
+    assert.equal(socket.bytesRead, 0);
+  });
+
+  it("handles one large body per iteration of the event loop", async () => {
+    const events: string[] = [];
+    await using server = await serve(
+      (request) => {
+        events.push("request");
+        setImmediate(() => events.push("iteration"));
+        return whoAmI(request);
+      },
+      undefined,
+      { bodyBytesMax: 17_000 },
+    );
+    const post = (connection: string) =>
+      `POST / HTTP/1.1\r\nhost: x\r\nconnection: ${connection}\r\ncontent-length: 17000\r\n\r\n${"x".repeat(17_000)}`;
+    const socket = connect(server.local.port, "127.0.0.1");
+    socket.resume().write(post("keep-alive").repeat(2) + post("close"));
+    await once(socket, "close");
+    assert.ok(events.indexOf("iteration") < events.lastIndexOf("request"), events.join());
+  });
+
+  it("accepts 16 pipelined requests on the metrics port", async (context) => {
+    const ready = context.mock.fn(() => true);
+    await using server = await serveMetrics(
+      { network: { serveHttp: (options) => serveNodeHttp(options, silentLogger) } },
+      {
+        listen: { address: "127.0.0.1", port: 0 },
+        registry: { contentType: "", metrics: async () => "" },
+        ready,
+      },
+    );
+    const socket = connect(server.local.port, "127.0.0.1").on("error", () => {});
+    socket.resume().end("GET /readyz HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100));
+    await new Promise((resolve) => socket.once("close", resolve));
+    assert.equal(ready.mock.callCount(), 16);
   });
 
   it("closes a connection that pipelines too many requests", async () => {
@@ -318,7 +403,9 @@ const whoAmI: HttpHandler = async ({ clientCertificate: found }) => ({
 function serve(
   handler: HttpHandler,
   tls?: TlsServerIdentity,
-  limits: Partial<Pick<HttpServerOptions, "requestMs" | "idleMs" | "connectionsMax">> = {},
+  limits: Partial<
+    Pick<HttpServerOptions, "requestMs" | "idleMs" | "connectionsMax" | "bodyBytesMax" | "bufferedBytesMax">
+  > = {},
 ): Promise<HttpServer> {
   const options = { address: "127.0.0.1", port: 0, bodyBytesMax: 1_000, handler, ...limits };
   return serveNodeHttp({ ...options, tls }, silentLogger);

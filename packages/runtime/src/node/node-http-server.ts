@@ -18,6 +18,7 @@ import { watchSession } from "./session-ping.ts";
 const closeGraceMs = 2_000;
 const connectionsMax = 4_096;
 const streamsMax = 1_000;
+const bufferedBytesMax = 256 * 2 ** 20;
 /** Longer than clients' idle timeouts, so that they rarely reuse a connection that is being closed. */
 const keepAliveTimeoutMs = 120_000;
 const headerBytesMax = 32 * 1024;
@@ -67,7 +68,11 @@ class NodeHttpServer {
     this.#options = options;
     this.#log = log;
     this.server = options.tls === undefined ? this.#createPlain() : this.#createSecure(options.tls);
-    this.#connections = new HttpConnections(options.connectionsMax ?? connectionsMax);
+    this.#connections = new HttpConnections(
+      options.connectionsMax ?? connectionsMax,
+      options.bufferedBytesMax ?? Math.max(bufferedBytesMax, 4 * options.bodyBytesMax),
+      log,
+    );
     this.server.on("connection", (socket: Socket) => {
       this.#connections.add(socket);
       socket.setKeepAlive(true, http1Limits.keepAliveInitialDelay);
@@ -152,6 +157,7 @@ class NodeHttpServer {
       bodyBytesMax: this.#options.bodyBytesMax,
       requestMs: this.#options.requestMs ?? requestMs,
       peer,
+      onBuffered: this.#connections.bufferCounter(peer.client),
       log: this.#log,
     });
     this.#exchanges.add(exchange);

@@ -15,6 +15,8 @@ export type RequestBody =
  * response, and closing a connection with unread data resets it, so they would never see the 413.
  */
 const discardBytesMax = 16 * 1024 * 1024;
+/** Each chunk takes time to discard. Beyond this many, plus one per 256 bytes, the connection is closed. */
+const discardChunksMax = 1024;
 
 const noBody: RequestBody = { kind: "complete", bytes: new Uint8Array(0) };
 
@@ -22,22 +24,34 @@ const noBody: RequestBody = { kind: "complete", bytes: new Uint8Array(0) };
 export function readRequestBody(
   request: NodeRequest,
   { bodyBytesMax, requestMs }: { readonly bodyBytesMax: number; readonly requestMs: number },
+  onAllocated: (bytes: number) => void,
 ): Promise<RequestBody> {
   if (!hasBody(request)) return Promise.resolve(noBody);
   const readBytesMax = request.httpVersionMajor === 2 ? bodyBytesMax : bodyBytesMax + discardBytesMax;
   const tooLarge: RequestBody = { kind: "too large", unread: true };
-  if (Number(request.headers["content-length"] ?? 0) > readBytesMax) return Promise.resolve(tooLarge);
-  let chunks: Buffer[] = [];
+  const declaredBytes = Number(request.headers["content-length"] ?? 0);
+  if (declaredBytes > readBytesMax) return Promise.resolve(tooLarge);
+  // Chunks are copied, because even a chunk of one byte can retain a whole read buffer.
+  let buffer = Buffer.alloc(0);
   let sizeBytes = 0;
+  let discardedChunks = 0;
   return new Promise((resolve, reject) => {
     request.on("data", (chunk: Buffer) => {
       sizeBytes += chunk.length;
-      if (sizeBytes <= bodyBytesMax) chunks.push(chunk);
-      else chunks = [];
-      if (sizeBytes > readBytesMax) {
+      if (sizeBytes <= bodyBytesMax) {
+        if (sizeBytes > buffer.length) {
+          const capacity = Math.max(
+            sizeBytes,
+            Math.min(2 * buffer.length, declaredBytes || Infinity, bodyBytesMax),
+          );
+          onAllocated(capacity - buffer.length);
+          buffer = Buffer.concat([buffer], capacity);
+        }
+        buffer.set(chunk, sizeBytes - chunk.length);
+      } else if (sizeBytes > readBytesMax) {
         request.pause();
         resolve(tooLarge);
-      }
+      } else if (++discardedChunks > discardChunksMax + sizeBytes / 256) request.destroy();
     });
     // Node's HTTP/2 server has no request timeout of its own.
     const timer = setTimeout(() => reject(new Error("timed out reading the request")), requestMs).unref();
@@ -46,9 +60,7 @@ export function readRequestBody(
       ended = true;
       clearTimeout(timer);
       if (sizeBytes > bodyBytesMax) return resolve({ kind: "too large", unread: false });
-      const [only] = chunks;
-      const bytes = only !== undefined && chunks.length === 1 ? only : Buffer.concat(chunks, sizeBytes);
-      return resolve({ kind: "complete", bytes: plainBytes(bytes) });
+      return resolve({ kind: "complete", bytes: plainBytes(buffer).subarray(0, sizeBytes) });
     });
     request.on("error", reject);
     request.on("close", () => {
