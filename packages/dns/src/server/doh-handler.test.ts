@@ -28,6 +28,7 @@ function send(
   } = {},
 ): Promise<HttpResponse> {
   const handler = dohHandler({
+    clock: runtime.clock,
     answer: options.deferring === true ? () => -1 : authority.answer,
     requests: () => options.requests,
     path: "/dns-query",
@@ -108,4 +109,44 @@ test("deferred requests go to the pipeline, which must yield exactly one respons
 test("shared HTTP caches must not store the responses of a server with internal clients", async () => {
   const response = await send(get(question("p.test", "SOA")), { isPrivate: true });
   assert.match(String(response.headers?.["cache-control"]), /^private, max-age=\d+$/);
+});
+
+test("DNS over HTTPS: costly queries wait for a time slice, in a limited queue that skips cancelled ones", async () => {
+  let answered = 0;
+  const turns: (() => void)[] = [];
+  const handler = dohHandler({
+    clock: {
+      now: () => 0,
+      sleep: async () => {},
+      monotonicMs: () => answered,
+      after(_, callback) {
+        turns.push(callback);
+        return () => {};
+      },
+    },
+    answer(...query) {
+      answered++;
+      return authority.answer(...query);
+    },
+    requests: () => undefined,
+    path: "/dns-query",
+    onQuestion: () => {},
+  });
+  const request = {
+    method: "GET",
+    client: { address: "192.0.2.1", port: 5 },
+    ...get(question("www.p.test", "A")),
+  } as HttpRequest;
+  const { signal } = new AbortController();
+  const responses = Array.from({ length: 10_006 }, (_, index) =>
+    handler({ ...request, signal: index === 7 ? AbortSignal.abort() : signal }),
+  );
+  assert.equal(answered, 5);
+  turns.shift()!();
+  assert.equal(answered, 10);
+  for (const turn of turns) turn();
+  const refused = (await Promise.all(responses)).flatMap(({ status }, index) =>
+    status === 200 ? [] : index,
+  );
+  assert.deepEqual(refused, [7, 10_005]);
 });

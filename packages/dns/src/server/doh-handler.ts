@@ -2,6 +2,7 @@ import {
   deferred,
   ReusedClient,
   type AnswerDatagram,
+  type Clock,
   type HttpHandler,
   type HttpRequest,
   type HttpResponse,
@@ -9,6 +10,7 @@ import {
 import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";
 import { cacheControlOf } from "./doh-cache-control.ts";
+import { TcpSlices } from "./tcp-slices.ts";
 
 /** Larger DoH queries are rejected before they are decoded. */
 export const dohQuestionOctetsMax: number = 16 * 1024;
@@ -17,8 +19,11 @@ const mediaType = "application/dns-message";
 const answerOctetsMax = 65_535;
 /** Limit on concurrent deferred requests. Further ones get status 503. */
 const requestsMax = 256;
+/** The same for queries that wait for a time slice, including those whose client has disconnected. */
+const waitingMax = 10_000;
 
 export interface DohHandlerOptions {
+  readonly clock: Clock;
   readonly answer: AnswerDatagram;
   /** Answers what `answer` defers. */
   readonly requests: () => RequestPipeline | undefined;
@@ -34,6 +39,7 @@ export interface DohHandlerOptions {
  * transports, so the same messages are refused.
  */
 export function dohHandler({
+  clock,
   answer,
   requests,
   path,
@@ -41,13 +47,15 @@ export function dohHandler({
   isPrivate = false,
 }: DohHandlerOptions): HttpHandler {
   const output = new Uint8Array(answerOctetsMax);
+  // Not shared with TCP, where a connection would wait behind every single request.
+  const slices = new TcpSlices(clock);
+  let waiting = 0;
   let pending = 0;
 
   const answerDeferred = async (message: Uint8Array, request: HttpRequest): Promise<HttpResponse> => {
     const pipeline = requests();
     if (pipeline === undefined) return failure(400, "the message is not a DNS query");
-    if (pending >= requestsMax)
-      return failure(503, "too many concurrent requests; retry later", { "retry-after": "1" });
+    if (pending >= requestsMax) return busy();
     pending++;
     try {
       const client = new ReusedClient("https", request.client);
@@ -65,7 +73,7 @@ export function dohHandler({
     }
   };
 
-  return async (request) => {
+  const respond: HttpHandler = async (request) => {
     const message = messageOf(request, path);
     if (!(message instanceof Uint8Array)) return message;
     onQuestion();
@@ -76,6 +84,30 @@ export function dohHandler({
     if (length === 0) return failure(400, "the message is not a DNS query");
     return dnsResponse(output.slice(0, length), isPrivate);
   };
+
+  const respondInSlice: HttpHandler = (request) => {
+    const response = respond(request);
+    slices.count();
+    return response;
+  };
+
+  return async (request) => {
+    slices.begin();
+    if (!slices.isSpent) return respondInSlice(request);
+    if (waiting >= waitingMax) return busy();
+    waiting++;
+    return new Promise((resolve) =>
+      slices.wait(() => {
+        waiting--;
+        slices.begin();
+        resolve(request.signal.aborted ? busy() : respondInSlice(request));
+      }),
+    );
+  };
+}
+
+function busy(): HttpResponse {
+  return failure(503, "too many concurrent requests; retry later", { "retry-after": "1" });
 }
 
 function messageOf(request: HttpRequest, path: string): Uint8Array | HttpResponse {

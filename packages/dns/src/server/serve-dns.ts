@@ -78,6 +78,7 @@ const freePortTriesMax = 20;
 const dotProtocols = ["dot"] as const;
 const httpConnectionsMax = 1_000;
 const httpStreamsMax = 100;
+const httpBufferedBytesMax = 64 * 2 ** 20;
 const httpRequestMs = 8_000;
 const httpIdleMs = 20_000;
 
@@ -173,6 +174,7 @@ class DnsListeners {
           ...endpoint,
           tls: https!.identity,
           handler: dohHandler({
+            clock: this.#runtime.clock,
             answer: this.#answer,
             requests: () => this.#options.authority.requests,
             path: https!.path ?? "/dns-query",
@@ -182,6 +184,7 @@ class DnsListeners {
           bodyBytesMax: dohQuestionOctetsMax,
           connectionsMax: httpConnectionsMax,
           streamsMax: httpStreamsMax,
+          bufferedBytesMax: httpBufferedBytesMax,
           requestMs: httpRequestMs,
           idleMs: httpIdleMs,
         }),

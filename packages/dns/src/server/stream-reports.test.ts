@@ -9,6 +9,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { parseMessage, type Message } from "../message/message.ts";
 import { authorityOf, caseZoneText, concat, hex, loadZone, question } from "../testdata/case-zone.ts";
+import { ManualClock } from "../testdata/signed-zone.ts";
 import { Authority } from "./authority.ts";
 import { dohHandler } from "./doh-handler.ts";
 import { answerProxied } from "./proxy-datagrams.ts";
@@ -77,6 +78,7 @@ test("an update is refused on every transport", async () => {
   await sim.complete(connection.end());
   rcodes.push(...(await sim.complete(done)).map(({ rcode }) => rcode));
   const handler = dohHandler({
+    clock: new ManualClock(),
     answer: authority.answer,
     requests: () => authority.requests,
     path: "/dns-query",
