@@ -5,7 +5,7 @@ import type { GeoState } from "./geo-state.ts";
 import { geoTagId } from "./geo-tag.ts";
 import { importMmdb } from "./import-mmdb.ts";
 import type { MmdbFile } from "./mmdb-file.ts";
-import { TrieBuilder, type TrieReference } from "./trie-builder.ts";
+import { recordsBetweenPauses, TrieBuilder, type TrieReference } from "./trie-builder.ts";
 
 /** The sources of location data for {@link compileGeo}. */
 export interface GeoInputs {
@@ -50,7 +50,7 @@ const embeddings: readonly { readonly head: readonly number[]; readonly prefix: 
 
 /**
  * Merges the database and the map into one trie per address family. Each leaf is a location that differs by `fields` or
- * tags. `pause` is awaited every few milliseconds while a database is processed.
+ * tags. `pause` is awaited every few milliseconds.
  *
  * @throws DnsError `BadGeoData` if the database is corrupt
  */
@@ -60,7 +60,8 @@ export async function compileGeo(
 ): Promise<GeoState> {
   const wanted = [...new Set([...fields, ...placeFields(map)])];
   const places = new PlaceTable(wanted.length);
-  const builder = new TrieBuilder();
+  const mapNodes = map?.networks.reduce((sum, { prefix }) => sum + prefix, 0) ?? 0;
+  const builder = new TrieBuilder(mapNodes + (database?.nodeCount ?? 0));
   const imported =
     database === undefined
       ? { v4: ~0, v6: ~0 }
@@ -69,16 +70,12 @@ export async function compileGeo(
             places.add({ values: wanted.map((path) => database.field(recordAt, path.split("."))), tags: [] }),
           pause,
         });
-  const v4 = builder.overlay(
-    imported.v4,
-    networkTrie(builder, { octetCount: 4, map, wanted, places }),
-    places.join,
-  );
-  const v6 = builder.overlay(
-    withEmbeddings(builder, imported.v6, v4),
-    networkTrie(builder, { octetCount: 16, map, wanted, places }),
-    places.join,
-  );
+  const withNetworks = async (lower: TrieReference, octetCount: 4 | 16): Promise<TrieReference> => {
+    const upper = await networkTrie(builder, { octetCount, map, wanted, places, pause });
+    return builder.overlay(lower, upper, { join: places.join, pause });
+  };
+  const v4 = await withNetworks(imported.v4, 4);
+  const v6 = await withNetworks(withEmbeddings(builder, imported.v6, v4), 16);
   const locations = new LocationTable(fields, { wanted, map });
   const { trie, roots } = await builder.freeze([v4, v6], {
     leafOf: (place) => locations.of(places.at(place)),
@@ -122,19 +119,21 @@ function placeFields(map: GeoMap | undefined): readonly string[] {
   ];
 }
 
-function networkTrie(
+async function networkTrie(
   builder: TrieBuilder,
   given: {
     readonly octetCount: 4 | 16;
     readonly map: GeoMap | undefined;
     readonly wanted: readonly string[];
     readonly places: PlaceTable;
+    readonly pause: () => Promise<void>;
   },
-): TrieReference {
+): Promise<TrieReference> {
   const networks = (given.map?.networks ?? []).filter(({ octetCount }) => octetCount === given.octetCount);
   let root: TrieReference = ~0;
   // Insert longer prefixes last, so that they override shorter ones.
-  for (const network of networks.toSorted((a, b) => a.prefix - b.prefix)) {
+  for (const [index, network] of networks.toSorted((a, b) => a.prefix - b.prefix).entries()) {
+    if ((index + 1) % recordsBetweenPauses === 0) await given.pause();
     const values = given.wanted.map(
       (path) => network.values.get(path) ?? network.values.get(shortNames[path] ?? path),
     );

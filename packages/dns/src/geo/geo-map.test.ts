@@ -121,3 +121,11 @@ test("a network's invalid country or continent code is a warning with its line",
     },
   ]);
 });
+
+test("a list of tags is limited, and its aliases share it", () => {
+  assert.deepEqual(parseGeoMap(`unknown: ${"a,".repeat(2_048)}a`).problems, [
+    { line: 1, message: "unknown has more than 4096 characters of geo tags; list fewer" },
+  ]);
+  const map = parseGeoMap("unknown: &tags eu, us\ncountries: { DE: *tags }").map!;
+  assert.equal(map.countries.get("DE"), map.unknown);
+});

@@ -1,4 +1,5 @@
 import { splitList } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { isYamlNull, readYaml, YamlError, type YamlEntry, type YamlNode } from "@meridian/runtime/yaml";
 import { networkFromText, type GeoNetwork } from "./geo-network.ts";
 
@@ -37,6 +38,8 @@ export type GeoMapResult =
   | { readonly map?: undefined; readonly problems: readonly GeoMapProblem[] };
 
 const problemsMax = 100;
+/** A query may be compared with every tag of its location. */
+const tagListLengthMax = 4096;
 const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "SA"];
 /** The fields of a network that are looked up in a section. */
 const sectionByField: ReadonlyMap<string, string> = new Map([
@@ -74,7 +77,7 @@ export function isEmptyGeoMap({ networks, countries, continents, unknown }: GeoM
 /** Returns the distinct geo tags that a map assigns. */
 export function geoMapTags({ networks, countries, continents, unknown }: GeoMap): readonly string[] {
   const lists = [...networks.map(({ tags }) => tags), ...countries.values(), ...continents.values(), unknown];
-  return [...new Set(lists.flat())];
+  return [...new Set([...new Set(lists)].flat())];
 }
 
 /** Why the text cannot be a key in the section `countries` or `continents`. */
@@ -91,6 +94,8 @@ function codeProblem(section: string | undefined, text: string): string | undefi
 class MapReader {
   readonly problems: GeoMapProblem[] = [];
   readonly #warnings: GeoMapProblem[] = [];
+  /** Equal lists are shared, because an alias can repeat a long one for every network. */
+  readonly #tagLists = new Map<string, readonly string[]>();
 
   read(root: YamlNode): GeoMap {
     const networks = new Map<string, MappedNetwork>();
@@ -162,7 +167,12 @@ class MapReader {
   /** Reads `eu`, `[eu, us]` or `eu, us`. */
   #tags(entry: YamlEntry, field = entry.key): readonly string[] {
     const items = entry.value.kind === "list" ? entry.value.items : [entry.value];
-    const tags = items.flatMap((item) => (item.kind === "scalar" ? splitList(item.text) : []));
+    const text = items.map((item) => (item.kind === "scalar" ? item.text : "")).join();
+    if (text.length > tagListLengthMax) {
+      this.#report(entry, `${field} has more than ${tagListLengthMax} characters of geo tags; list fewer`);
+      return [];
+    }
+    const tags = getOrInsert(this.#tagLists, text, () => splitList(text));
     // After a colon, it makes YAML read a field and its value as one string.
     if (tags.some((tag) => tag.includes("\u00a0")))
       this.#report(entry, `${field} has a non-breaking space (U+00A0); replace it with a plain space`);

@@ -1,6 +1,11 @@
 import { DnsError } from "../dns-error.ts";
 import type { MmdbFile } from "./mmdb-file.ts";
-import { stepsBetweenPauses, type TrieBuilder, type TrieReference } from "./trie-builder.ts";
+import {
+  recordsBetweenPauses,
+  stepsBetweenPauses,
+  type TrieBuilder,
+  type TrieReference,
+} from "./trie-builder.ts";
 
 const depthMax = 128;
 const unvisited = 0x7fff_ffff;
@@ -27,6 +32,7 @@ export async function importMmdb(
     return leaf;
   };
 
+  let leavesAtPause = 0;
   const path = [0];
   made[0] = entered;
   for (let steps = 1; path.length > 0; steps++) {
@@ -45,7 +51,10 @@ export async function importMmdb(
       made[node] = builder.node(left, right);
       path.pop();
     }
-    if (steps % stepsBetweenPauses === 0) await pause();
+    if (steps % stepsBetweenPauses === 0 || leaves.size - leavesAtPause >= recordsBetweenPauses) {
+      leavesAtPause = leaves.size;
+      await pause();
+    }
   }
   if (file.ipVersion === 4) return { v4: made[0], v6: ~0 };
   let v4 = made[0];

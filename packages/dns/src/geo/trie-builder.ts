@@ -1,5 +1,7 @@
 /** This many steps take a few milliseconds. */
 export const stepsBetweenPauses: number = 20_000;
+/** So do this many records of a database, or networks of a map. */
+export const recordsBetweenPauses: number = 200;
 
 /** A node index, or `~leaf`. */
 export type TrieReference = number;
@@ -9,8 +11,13 @@ export type TrieReference = number;
  * merged, which keeps every leaf as shallow as possible.
  */
 export class TrieBuilder {
-  #nodes: Int32Array = new Int32Array(1024);
+  #nodes: Int32Array;
   #count = 0;
+
+  /** A high estimate saves memory: unused capacity is never paged in, but outgrown arrays wait for a collection. */
+  constructor(expectedNodes = 0) {
+    this.#nodes = new Int32Array(1024 + 2 * expectedNodes);
+  }
 
   /** One pair of references per node. Unlike the result of `freeze`, it includes unreachable nodes. */
   get nodes(): Int32Array {
@@ -55,18 +62,33 @@ export class TrieBuilder {
     return made;
   }
 
-  /** Merges two tries, combining their leaves with `join`. Where `upper` has leaf 0, `lower` is unchanged. */
-  overlay(
-    lower: TrieReference,
-    upper: TrieReference,
-    join: (lower: number, upper: number) => number,
-  ): TrieReference {
-    if (upper === ~0) return lower;
-    if (lower < 0 && upper < 0) return ~join(~lower, ~upper);
-    return this.node(
-      this.overlay(this.child(lower, 0), this.child(upper, 0), join),
-      this.overlay(this.child(lower, 1), this.child(upper, 1), join),
-    );
+  /** Merges two tries, combining their leaves with `join`. Where one has leaf 0, the other is unchanged. */
+  async overlay(
+    lowerRoot: TrieReference,
+    upperRoot: TrieReference,
+    {
+      join,
+      pause,
+    }: { readonly join: (lower: number, upper: number) => number; readonly pause: () => Promise<void> },
+  ): Promise<TrieReference> {
+    // The last leaf that each node was merged with, and the result. A shared subtree can have exponentially many paths.
+    const lastLeaf = new Int32Array(this.#count);
+    const lastResult = new Int32Array(this.#count);
+    let steps = 0;
+    const merge = async (lower: TrieReference, upper: TrieReference): Promise<TrieReference> => {
+      if (upper === ~0) return lower;
+      if (lower === ~0) return upper;
+      if (lower < 0 && upper < 0) return ~join(~lower, ~upper);
+      if (upper < 0 && lastLeaf[lower] === upper) return lastResult[lower]!;
+      if (++steps % stepsBetweenPauses === 0) await pause();
+      const made = this.node(
+        await merge(this.child(lower, 0), this.child(upper, 0)),
+        await merge(this.child(lower, 1), this.child(upper, 1)),
+      );
+      if (upper < 0) [lastLeaf[lower], lastResult[lower]] = [upper, made];
+      return made;
+    };
+    return merge(lowerRoot, upperRoot);
   }
 
   /**
@@ -77,7 +99,7 @@ export class TrieBuilder {
     roots: readonly TrieReference[],
     { leafOf, pause }: { readonly leafOf: (leaf: number) => number; readonly pause: () => Promise<void> },
   ): Promise<{ readonly trie: SharedArrayBuffer; readonly roots: readonly TrieReference[] }> {
-    const mapped = new TrieBuilder();
+    const mapped = new TrieBuilder(this.#count);
     const made = new Int32Array(this.#count).fill(absent);
     const mappedOf = (reference: TrieReference): TrieReference =>
       reference < 0 ? ~leafOf(~reference) : made[reference]!;

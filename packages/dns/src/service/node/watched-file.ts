@@ -3,6 +3,9 @@ import { systemCodeOf } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
 import type { WatchedFile } from "../../index.ts";
 
+/** The memory of a process that has no data. */
+const processMiB = 64;
+
 /**
  * A `WatchedFile` on the local file system. Its stamp includes the inode, so a file that is renamed into place counts
  * as changed whatever its timestamps. Mounted ConfigMaps and Secrets are updated that way.
@@ -19,8 +22,15 @@ export function watchedFile(path: string): WatchedFile {
         throw error;
       }
     },
-    // A GeoIP database may exceed the limit for input files, but a device may never end.
-    read: async (options) =>
-      options?.isText !== true && (await stat(path)).isFile() ? readFile(path) : readInputFile(path),
+    async read(options) {
+      const stats = await stat(path);
+      // A GeoIP database may exceed the limit for input files, but a device may never end.
+      if (options?.isText === true || !stats.isFile()) return readInputFile(path);
+      // A reload holds two versions.
+      const neededMiB = processMiB + Math.floor((2 * stats.size) / 2 ** 20);
+      if (neededMiB > Math.max(processMiB, (process.constrainedMemory() || Infinity) / 2 ** 20))
+        throw new RangeError(`a file of this size needs a memory limit of at least ${neededMiB} MiB`);
+      return readFile(path);
+    },
   };
 }

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { writeMmdb } from "../testdata/mmdb-writer.ts";
+import { compileGeo, type GeoInputs } from "./compile-geo.ts";
+import { parseGeoMap } from "./geo-map.ts";
+import { MmdbFile } from "./mmdb-file.ts";
+
+const fields = ["datacenter"];
+const mapOf = (networks: object) => parseGeoMap(JSON.stringify({ networks })).map;
+const bytesOf = (networks: Record<string, unknown>) => writeMmdb({ ipVersion: 4, recordBits: 32, networks });
+const networksOf = (length: number, places: number) =>
+  Object.fromEntries(
+    Array.from({ length }, (_, at) => [`10.${at >> 8}.${at & 255}.0/24`, { datacenter: `d${at % places}` }]),
+  );
+
+async function pausesOf(inputs: Omit<GeoInputs, "fields">): Promise<number> {
+  let pauses = 0;
+  await compileGeo({ fields, ...inputs }, async () => void pauses++);
+  return pauses;
+}
+
+test("shared subtrees of a database stay shared below a network of the map", async () => {
+  const bytes = bytesOf({ "0.0.0.0/18": { datacenter: "eu" } });
+  for (let node = 0; node < 17; node++) bytes.copyWithin(8 * node + 4, 8 * node, 8 * node + 4);
+  const database = new MmdbFile(bytes);
+  const plain = await compileGeo({ fields, database });
+  const mapped = await compileGeo({ fields, database, map: mapOf({ "0.0.0.0/0": "us" }) });
+  assert.equal(mapped.trie.byteLength, plain.trie.byteLength);
+});
+
+test("compiling pauses between the records of a database and between the networks of a map", async () => {
+  const networks = networksOf(1_100, 1_100);
+  assert.equal(await pausesOf({ database: new MmdbFile(bytesOf(networks)) }), 5);
+  assert.equal(await pausesOf({ map: mapOf(networks) }), 5);
+});
+
+test("compiling pauses while a wide network is merged with a database", async () => {
+  const database = new MmdbFile(bytesOf(networksOf(21_000, 2)));
+  assert.equal(
+    await pausesOf({ database, map: mapOf({ "10.0.0.0/8": "us" }) }),
+    (await pausesOf({ database })) + 1,
+  );
+});
