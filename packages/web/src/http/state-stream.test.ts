@@ -106,3 +106,11 @@ test("a resumed stream starts with an event even if nothing has changed, and pin
   await settle(2_000);
   assert.match(seen.slice(2).join(""), /^event: ping\ndata: \{"now":\d+\}\n\n$/);
 });
+
+test("the limit also applies to streams that are requested at the same time", async () => {
+  const { settle, streams } = fixture();
+  const responses = Array.from({ length: 40 }, () => streams.respond(new AbortController().signal));
+  const seen = responses.map((response) => read(response));
+  await settle(100);
+  assert.equal(seen.filter((events) => events.includes("1")).length, 32);
+});

@@ -47,6 +47,8 @@ export class StateStreams {
   }
 
   async *#events(signal: AbortSignal, lastId: string | undefined): AsyncGenerator<Uint8Array, void> {
+    // Requests that arrive together all pass the check in `respond`. An `EventSource` reconnects when its stream ends.
+    if (this.#open >= streamsMax) return;
     const wakeup = new Wakeup();
     const unsubscribe = this.#source.subscribe(() => wakeup.wake());
     this.#open++;
