@@ -19,11 +19,11 @@ import { HostsView } from "./hosts/hosts-view.tsx";
 import { useRoute, type Route } from "./route.ts";
 import { Status, type Label } from "./status.tsx";
 
-const sections: Readonly<Record<string, "Fleet" | "Hosts">> = {
-  "/": "Fleet",
-  "/hosts": "Hosts",
-  "/host": "Hosts",
-};
+const sections: ReadonlyMap<string, "Fleet" | "Hosts"> = new Map([
+  ["/", "Fleet"],
+  ["/hosts", "Hosts"],
+  ["/host", "Hosts"],
+]);
 
 const connectionLabels: Readonly<Record<LiveFleet["link"], Label>> = {
   connecting: ["unknown", "Connecting"],
@@ -37,7 +37,7 @@ export function ConsolePage(): ReactNode {
   const live = useFleet();
   const route = useRoute();
   const main = useRef<HTMLElement>(null);
-  const title = printable(route.params.get("name") ?? sections[route.path] ?? "Not found");
+  const title = printable(route.params.get("name") ?? sections.get(route.path) ?? "Not found");
   const shownTitle = useRef(title);
 
   useLayoutEffect(() => applyTheme(theme), [theme]);
@@ -57,7 +57,7 @@ export function ConsolePage(): ReactNode {
         <button type="button" className="skip" onClick={() => main.current?.focus()}>
           Skip to content
         </button>
-        <Navigation current={sections[route.path]} />
+        <Navigation current={sections.get(route.path)} />
         <Status of={connectionLabels[live.link]} />
         <ChoiceGroup
           label={englishThemeText.themeLabel}

@@ -40,7 +40,12 @@ export function TrafficChart({ clusters, history, ...span }: ChartProps): ReactN
         {names.map((name, index) => (
           <span key={name} className="swatch" data-series={index % colours}>
             <strong>{name}</strong> {percent(clusters.find((each) => each.name === name)?.share ?? 0)}
-            {isCurrent && <span className="note"> · {rateText(last.values[name] ?? 0)}/s</span>}
+            {isCurrent && (
+              <span className="note">
+                {" "}
+                · {rateText(Object.hasOwn(last.values, name) ? last.values[name]! : 0)}/s
+              </span>
+            )}
           </span>
         ))}
       </p>
