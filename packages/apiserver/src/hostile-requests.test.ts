@@ -273,3 +273,28 @@ test("a JSON patch cannot nest an object past the depth limit", async () => {
     assert.match(text, /nested deeper than 250 levels/);
   }
 });
+
+test("an admission policy cannot nest an object past the depth limit", async () => {
+  await using api = await TestApi.start();
+  const copies = Array.from(
+    { length: 9 },
+    (_, index) => `JSONPatch{op: 'copy', from: '/a', path: '${"/a".repeat(1 + 2 ** index)}'}`,
+  );
+  const expression = `[JSONPatch{op: 'add', path: '/a', value: {'a': 1}}, ${copies.join()}]`;
+  const group = "/apis/admissionregistration.k8s.io/v1";
+  const metadata = { name: "deep" };
+  await api.given(`${group}/mutatingadmissionpolicies`, {
+    metadata,
+    spec: {
+      matchConstraints: {
+        resourceRules: [
+          { apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["configmaps"] },
+        ],
+      },
+      reinvocationPolicy: "Never",
+      mutations: [{ patchType: "JSONPatch", jsonPatch: { expression } }],
+    },
+  });
+  await api.given(`${group}/mutatingadmissionpolicybindings`, { metadata, spec: { policyName: "deep" } });
+  assert.match((await api.post(configMapsPath, configMap("a"))).text, /nested deeper than 250 levels/);
+});

@@ -18,7 +18,8 @@ import { parseWriteOptions, type WriteOptions } from "../decoding/write-options.
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeJsonText, decodeYamlText } from "../http/body.ts";
 import { parseMediaType } from "../http/media-type.ts";
-import { depthMax, type DecodedJson } from "../json/json-text.ts";
+import { type DecodedJson } from "../json/json-text.ts";
+import { withinDepthLimit } from "../json/patch-depth.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import { respondObject } from "./respond-object.ts";
 import { serveApply } from "./serve-apply.ts";
@@ -99,21 +100,6 @@ function applyPatch(resource: ServedResource, { current, patch, type }: PatchSte
     case "strategic":
       return applyStrategicMergePatch(target, change, resource.version.schema.schema);
   }
-}
-
-/** The operations of a JSON patch can nest values inside each other, which the limit for bodies does not see. */
-function withinDepthLimit(result: Json, target: Json): Json {
-  const depth = depthOf(result);
-  if (depth <= depthMax || depth <= depthOf(target)) return result;
-  throw badRequest(`the patched object is nested deeper than ${depthMax} levels; use fewer levels`);
-}
-
-function depthOf(value: Json): number {
-  const isCollection = (each: unknown): each is object => typeof each === "object" && each !== null;
-  let depth = 0;
-  for (let level: object[] = isCollection(value) ? [value] : []; level.length > 0; depth++)
-    level = level.flatMap((each) => Object.values(each).filter(isCollection));
-  return depth;
 }
 
 /** Applies `fieldValidation`: finds unknown fields in the patched object and duplicate fields in the patch. */

@@ -10,6 +10,7 @@ import type { AdmissionRequest } from "../../context/admission-plugin.ts";
 import type { ApiContext } from "../../context/api-context.ts";
 import { parseMetadata } from "../../decoding/decode-object.ts";
 import { checkTypes, defaultObject } from "../../decoding/prepare-object.ts";
+import { withinDepthLimit } from "../../json/patch-depth.ts";
 import { type ApiObject, asJson, asObject, type ServedResource } from "../../resource/definition.ts";
 import type { MatchResources } from "./configuration.ts";
 import { matchesSelectors, matchRules } from "./matching.ts";
@@ -88,7 +89,7 @@ export class Reviewer {
    * @throws StatusError 400 if the result is malformed or is another object.
    */
   async adopt(patched: Json, review: Review, object: ApiObject): Promise<ApiObject> {
-    if (deepEqual(patched, review.object)) return object;
+    if (deepEqual(withinDepthLimit(patched, review.object), review.object)) return object;
     if (!isJsonObject(patched)) throw badRequest("the result of the patch must be a JSON object");
     let result = asObject({ ...patched, metadata: parseMetadata(patched["metadata"]) });
     const before = asObject(review.object);
