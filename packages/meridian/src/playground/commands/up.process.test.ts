@@ -4,7 +4,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -399,6 +399,24 @@ test("an interrupt during start-up stops the processes that have started", async
     execFile("pgrep", ["-P", String(up.process.pid)], (_error, stdout) => resolve(stdout));
   });
   assert.equal(left, "");
+});
+
+test("a child that exits while the playground stops is not reported", async () => {
+  const up = new Up(join(root, "group"), ["--clusters", "1", "--ephemeral", "--lab", "127.0.0.1:0"]);
+  const fleet = await up.ready();
+  // An incomplete request keeps the console from closing.
+  const socket = connect(Number(/console is at \S+:(\d+)/.exec(up.printed)![1]), "127.0.0.1").on(
+    "error",
+    () => {},
+  );
+  socket.write("POST / HTTP/1.1\r\nhost: localhost\r\nexpect: 100-continue\r\ncontent-length: 1\r\n\r\n");
+  await once(socket, "data");
+  const ended = up.stop("SIGTERM");
+  await eventually("it stops", async () => assert.match(up.printed, /Stopping/));
+  if (alive(fleet.parent.pid)) process.kill(fleet.parent.pid, "SIGKILL");
+  await allGone([fleet.parent.pid]);
+  socket.destroy();
+  assert.doesNotMatch((await ended).printed, /restarting/);
 });
 
 test("an old Node is refused before anything is loaded", async () => {

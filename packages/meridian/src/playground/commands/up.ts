@@ -122,7 +122,10 @@ async function runFleet(
     restart: options.restart,
     environment: terminal.environment,
     progress: (line) => terminal.print(line),
-    printError: (line) => terminal.printError(line),
+    printError(line) {
+      // A signal to the process group ends the children while the console is still closing.
+      if (!terminal.stopping.aborted) terminal.printError(line);
+    },
   });
   closing.defer(() => fleet.stop(terminal.forced));
   terminal.onReloadSignal(() => {
