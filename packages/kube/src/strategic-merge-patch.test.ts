@@ -210,5 +210,8 @@ test("a patch may repeat the merge key of a large item only a few times", () => 
   const repeat = (count: number) =>
     applyStrategicMergePatch(target, { spec: { containers: Array<Json>(count).fill({ name: "a" }) } }, pod);
   assert.deepEqual(repeat(4), target);
-  assert.throws(() => repeat(5), /3145728 characters again; list each item of containers once/);
+  assert.throws(
+    () => repeat(5),
+    /repeats exceed the limit of 3145728 characters; list each item of containers once/,
+  );
 });

@@ -170,7 +170,7 @@ function mergeItems(
     if (at !== undefined && current !== old[at]) remerged.characters += jsonText(base).length;
     if (remerged.characters > remergedCharactersMax)
       throw requestEntityTooLarge(
-        `repeated merge keys make the patch merge more than ${remergedCharactersMax} characters again; list each item of ${field.path} once`,
+        `the items whose merge key the patch repeats exceed the limit of ${remergedCharactersMax} characters; list each item of ${field.path} once`,
       );
     const merged = mergeObject(base, item, { schema: field.schema?.items, remerged });
     if (at === undefined) indexes.set(text, [result.push(merged) - 1]);

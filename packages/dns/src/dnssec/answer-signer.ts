@@ -55,7 +55,7 @@ export interface SigningCounters {
 interface Budgets {
   readonly sets: SignBudget;
   readonly denials: SignBudget;
-  readonly bulk: SignBudget;
+  readonly wildcardOrAny: SignBudget;
 }
 
 /**
@@ -72,8 +72,7 @@ export class AnswerSigner {
   readonly counters: SigningCounters = { made: 0, reused: 0, refused: 0 };
   readonly #clock: Clock;
   readonly #sets: SignatureCache;
-  /** Signatures of denials, wildcard answers and ANY answers. */
-  readonly #transient: SignatureCache;
+  readonly #denialsWildcardsAndAny: SignatureCache;
   readonly #udp: Budgets;
   readonly #tcp: Budgets;
   readonly #canonical = new CanonicalSet();
@@ -82,8 +81,8 @@ export class AnswerSigner {
   #now = 0;
   #refused = false;
   #limit = 0;
-  /** Set for wildcard and ANY answers, with which a few queries could evict the signatures of all other names. */
-  #isBulk = false;
+  /** With such answers, a few queries could evict the signatures of all other names. */
+  #isWildcardOrAny = false;
 
   constructor({
     clock,
@@ -92,11 +91,11 @@ export class AnswerSigner {
   }: AnswerSignerOptions) {
     this.#clock = clock;
     this.#sets = new SignatureCache((cacheOctetsMax * 3) / 4);
-    this.#transient = new SignatureCache(cacheOctetsMax / 4);
+    this.#denialsWildcardsAndAny = new SignatureCache(cacheOctetsMax / 4);
     const budgets = (): Budgets => ({
       sets: new SignBudget(signaturesPerSecond),
       denials: new SignBudget(signaturesPerSecond / 2),
-      bulk: new SignBudget(signaturesPerSecond),
+      wildcardOrAny: new SignBudget(signaturesPerSecond),
     });
     this.#udp = budgets();
     this.#tcp = budgets();
@@ -105,7 +104,7 @@ export class AnswerSigner {
 
   /** Approximate size of the signature caches in bytes. */
   get cacheOctets(): number {
-    return this.#sets.octets + this.#transient.octets;
+    return this.#sets.octets + this.#denialsWildcardsAndAny.octets;
   }
 
   /**
@@ -118,7 +117,7 @@ export class AnswerSigner {
     this.#now = wallSeconds(this.#clock);
     this.#refused = false;
     this.#limit = answer.limit;
-    this.#isBulk = answer.answers > 0 && (context.usedWildcard === true || context.type === typeAny);
+    this.#isWildcardOrAny = answer.answers > 0 && (context.usedWildcard === true || context.type === typeAny);
     const { output } = answer;
     const parts = readParts(answer, skipName(output, headerOctets) + 4);
     const counts = this.#write(answer, parts, context);
@@ -255,11 +254,11 @@ export class AnswerSigner {
     const set = this.#canonical;
     set.finish();
     const isDenial = set.type === typeNsec;
-    const cache = isDenial || this.#isBulk ? this.#transient : this.#sets;
-    const budget = this.#budgets[isDenial ? "denials" : this.#isBulk ? "bulk" : "sets"];
+    const cache = isDenial || this.#isWildcardOrAny ? this.#denialsWildcardsAndAny : this.#sets;
+    const budget = this.#budgets[isDenial ? "denials" : this.#isWildcardOrAny ? "wildcardOrAny" : "sets"];
     const now = this.#now;
     // An alias at a wildcard often leads to a set that is cached for its own name.
-    const shared = this.#isBulk ? this.#sets.find(set, signer) : undefined;
+    const shared = this.#isWildcardOrAny ? this.#sets.find(set, signer) : undefined;
     const cached = shared !== undefined && signer.isFresh(shared, now) ? shared : cache.find(set, signer);
     if (cached !== undefined && signer.isFresh(cached, now)) {
       this.counters.reused += cached.signatures.length;
