@@ -1,8 +1,9 @@
-import { isPrivateAddress, type AddressFamily, type FamilyTargets } from "../names/address-family.ts";
+import type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
 import { isGeoTag } from "../names/geo-tag.ts";
 import type { InheritedSettings } from "../policy/policy-setting.ts";
 import { listItemsMax, shortTag } from "../policy/setting-values.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { preferPrivate } from "./answer-limit.ts";
 import type { Decision } from "./decision.ts";
 import { answeredClusters, answeredTargets, decisionFor } from "./strategy.ts";
 
@@ -47,9 +48,7 @@ export function partLabels(decision: Decision, family: AddressFamily): Labels {
 export function internalTargets(decision: Decision): FamilyTargets {
   if (decision.fallback?.mode === "fallback") return decision.fallback.targets;
   const of = (family: AddressFamily): readonly string[] =>
-    [...answeredClusters(decision).values()].flatMap(({ [family]: all }) =>
-      all.some(isPrivateAddress) ? all.filter(isPrivateAddress) : all,
-    );
+    [...answeredClusters(decision).values()].flatMap(({ [family]: all }) => preferPrivate(all));
   return { A: [...new Set(of("A"))], AAAA: [...new Set(of("AAAA"))] };
 }
 

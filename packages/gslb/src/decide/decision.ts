@@ -103,6 +103,8 @@ export interface Decision {
   /** Targets of the picked clusters by geo tag, tags sorted. A picked cluster may lack one family, never both. */
   readonly targets: ReadonlyMap<string, FamilyTargets>;
   readonly reasons: readonly Reason[];
+  /** Set if addresses were dropped to fit a record set. */
+  readonly isTruncated?: boolean;
   /** Set if no cluster is picked and these targets are answered instead. */
   readonly fallback?: Fallback;
   /** During a gradual move: the clusters in each percentage of the answers. `targets` is their union. */

@@ -14,6 +14,7 @@ import {
   rotateLabel,
   withoutAddressLabels,
 } from "./answer-labels.ts";
+import { preferPrivate } from "./answer-limit.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { Decision } from "./decision.ts";
@@ -54,9 +55,7 @@ export function decidedRecords(
   const answered = answeredTargets(external);
   const allDown = fallback ?? external.fallback;
   const weighted =
-    fallback?.mode === "last-healthy"
-      ? decision.targets
-      : new Map([...external.targets, ...answeredClusters(internal)]);
+    fallback?.mode === "last-healthy" ? decision.targets : weightedClusters(internal, external);
   const record = (recordType: string, targets: readonly string[], own: object = {}): DnsEndpointRecord => ({
     dnsName: host,
     recordType,
@@ -81,6 +80,19 @@ export function decidedRecords(
         )
       : [record("CNAME", [fallback.name])];
   return inWrittenOrder([...localTargetsRecords({ host, zone }, policy.ttlSeconds, published), ...answers]);
+}
+
+/** The addresses that need a weight label. The internal decision has all of its clusters' addresses, unless it is truncated. */
+function weightedClusters(internal: Decision, external: Decision): Decision["targets"] {
+  const clusters = new Map([...external.targets, ...answeredClusters(internal)]);
+  if (internal === external || !(internal.isTruncated || external.isTruncated)) return clusters;
+  for (const [geoTag, targets] of answeredClusters(internal)) {
+    const of = (family: AddressFamily): readonly string[] => [
+      ...new Set([...(external.targets.get(geoTag)?.[family] ?? []), ...preferPrivate(targets[family])]),
+    ];
+    clusters.set(geoTag, { A: of("A"), AAAA: of("AAAA") });
+  }
+  return clusters;
 }
 
 function policyLabels({

@@ -9,13 +9,14 @@ import { isEligible } from "../policy/only-clusters.ts";
 import type { Safeguards } from "../policy/strategy-type.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { internalLabel, onlyClustersLabel } from "./answer-labels.ts";
+import { limitTargets } from "./answer-limit.ts";
 import { allDownModeOf, withoutTargets } from "./host-records.ts";
 import type { PeerView } from "./peer-view.ts";
 
 /** The part of this cluster's healthy targets that it may publish as `localtargets-<host>`. */
 export function publishable(targets: FamilyTargets, safeguards: Safeguards, self: string): FamilyTargets {
   if (!isEligible(safeguards, self)) return noTargets;
-  return safeguards.hasInternalAnswers === true ? publicTargets(targets) : targets;
+  return limitTargets(safeguards.hasInternalAnswers === true ? publicTargets(targets) : targets);
 }
 
 /** Applies the safeguards that are newer than a host's previous records. An address of unknown origin is removed. */

@@ -9,6 +9,7 @@ import {
 import { rankOf } from "../policy/strategy-table.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import { fallbackNames } from "../policy/when-all-down.ts";
+import { limitDecision, preferPrivate } from "./answer-limit.ts";
 import { answerParts } from "./answer-parts.ts";
 import { candidatesOf, type Candidate } from "./candidates.ts";
 import {
@@ -51,11 +52,12 @@ export function sharedDecision(input: DecideInput, shared: SharedValues): Decisi
 
 function decideAmong(candidates: readonly Candidate[], input: SelectionInput): Decision {
   const decision = selectInSteps(candidates, input);
-  if (input.strategy.hasInternalAnswers !== true) return decision;
+  if (input.strategy.hasInternalAnswers !== true) return limitDecision(decision);
+  const internal = limitDecision(decision, preferPrivate);
   const fallback = input.fallback && { ...input.fallback, targets: publicTargets(input.fallback.targets) };
-  const external = selectInSteps(candidates.map(withPublicTargets), { ...input, fallback });
-  const main = hasTargets(answeredTargets(external)) ? external : decision;
-  return { ...main, audiences: { internal: decision, external } };
+  const external = limitDecision(selectInSteps(candidates.map(withPublicTargets), { ...input, fallback }));
+  const main = hasTargets(answeredTargets(external)) ? external : internal;
+  return { ...main, audiences: { internal, external } };
 }
 
 function withPublicTargets(candidate: Candidate): Candidate {

@@ -29,7 +29,7 @@ import { geoReady } from "./geo-ready.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
-import { truncatedPeersMessage } from "./truncated-peers.ts";
+import { truncatedAnswersMessage, truncatedPeersMessage } from "./truncated-peers.ts";
 
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;
@@ -337,6 +337,9 @@ function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutc
     const message = joinMessages(recordRefusals.map((refusal) => refusal.message));
     return outcome("Programmed", "False", { reason: "RecordRefused", message });
   }
+  const oversized = truncatedAnswersMessage(hosts);
+  if (oversized !== undefined)
+    return outcome("Programmed", "False", { reason: "RecordRefused", message: oversized });
   // This goes before a rejected write, which the same addresses can cause, because it changes the answers.
   const truncated = truncatedPeersMessage(hosts);
   if (truncated !== undefined)

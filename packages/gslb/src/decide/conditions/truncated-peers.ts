@@ -1,4 +1,7 @@
+import { addressFamilies } from "../../names/address-family.ts";
 import { addressLimitRemedy } from "../../resources/address-limit.ts";
+import { truncatedList } from "../../text/phrases.ts";
+import { recordsMax } from "../answer-limit.ts";
 import type { HostPlan } from "../host-plan.ts";
 import type { PeerView } from "../peer-view.ts";
 
@@ -17,4 +20,21 @@ export function truncatedPeersMessage(hosts: readonly HostPlan[]): string | unde
 
 function isTruncated({ truncatedFrom, reportTruncatedFrom }: PeerView): boolean {
   return truncatedFrom !== undefined || reportTruncatedFrom !== undefined;
+}
+
+/** Describes the hosts whose answer or `localtargets-` records are truncated to fit a record set, if there are any. */
+export function truncatedAnswersMessage(hosts: readonly HostPlan[]): string | undefined {
+  const names = hosts.filter(exceedsRecordSet).map(({ host }) => host);
+  if (names.length === 0) return undefined;
+  return `only some addresses of the largest clusters are served for ${truncatedList(names, 5)}, because a record set holds at most ${recordsMax.A} A or ${recordsMax.AAAA} AAAA records; expose fewer addresses`;
+}
+
+function exceedsRecordSet({ decision, exposed, published }: HostPlan): boolean {
+  return (
+    [decision, decision?.audiences?.internal].some((each) => each?.isTruncated) ||
+    addressFamilies.some(
+      (family) =>
+        published[family].length === recordsMax[family] && exposed[family].length > recordsMax[family],
+    )
+  );
 }
