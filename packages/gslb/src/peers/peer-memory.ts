@@ -18,6 +18,9 @@ export interface ViewMemory extends Disposable {
   receive(): Reception;
   /** Why the session's view may not have this size, or `undefined` if it may. */
   problemWith(size: ViewSize): string | undefined;
+  /** Accounts for a relayed zone of the current view, in place of the previous one. @returns false if it does not fit */
+  reserveRelayed(): boolean;
+  releaseRelayed(): void;
 }
 
 interface Account {
@@ -25,6 +28,7 @@ interface Account {
   readonly view: () => TransferredView;
   /** The size at which the view was last checked against the limit for all peers. */
   checkedBytes: number;
+  relayedBytes: number;
 }
 
 /** All peers together may take this many times the limit of one. */
@@ -67,18 +71,36 @@ export class PeerMemory {
     const sizes = views.map(({ bytes }) => Math.ceil(bytes / (uncheckedShare * this.#limitBytes))).join();
     if (sizes !== this.#measured.sizes) this.#measured = { sizes, bytes: distinctBytes(views) };
     const limitBytes = allPeersFactor * this.#limitBytes;
-    return [{ budget: "all-peer-zones", limitBytes, usedBytes: this.#measured.bytes }];
+    return [{ budget: "all-peer-zones", limitBytes, usedBytes: this.#measured.bytes + this.#relayedBytes }];
   }
 
   open(geoTag: string, view: () => TransferredView): ViewMemory {
-    const account: Account = { geoTag, view, checkedBytes: 0 };
+    const account: Account = { geoTag, view, checkedBytes: 0, relayedBytes: 0 };
     this.#accounts.add(account);
     return {
       receive: () => this.#receive(account),
       problemWith: (size) =>
         this.#peerProblem(account, size.bytes) ?? setProblem(size) ?? this.#fleetProblem(account, size),
+      reserveRelayed: () => this.#reserveRelayed(account),
+      releaseRelayed: () => void (account.relayedBytes = 0),
       [Symbol.dispose]: () => void this.#accounts.delete(account),
     };
+  }
+
+  get #relayedBytes(): number {
+    return [...this.#accounts].reduce((sum, each) => sum + each.relayedBytes, 0);
+  }
+
+  /** Relayed zones get what the views leave, or the guaranteed share. They never displace a view, which this cluster's answers need. */
+  #reserveRelayed(account: Account): boolean {
+    account.relayedBytes = relayedBytes(account.view());
+    const leftBytes = allPeersFactor * this.#limitBytes - this.#relayedBytes;
+    const views = Array.from(this.#accounts, ({ view }) => view());
+    const fits =
+      this.#relayedBytes <= guaranteedShare * this.#limitBytes ||
+      distinctBytes(views, leftBytes) <= leftBytes;
+    if (!fits) account.relayedBytes = 0;
+    return fits;
   }
 
   #receive(account: Account): Reception {
@@ -162,4 +184,14 @@ function distinctBytes(sizes: readonly ViewSize[], enoughBytes = 0): number {
 
 function mebibytes(bytes: number): number {
   return Number((bytes / 2 ** 20).toFixed(1));
+}
+
+/** Estimates the peak memory of the zone that a relay builds from a view. */
+function relayedBytes({ records, metadata, reports }: TransferredView): number {
+  let bytes = 1_024 * (records.size + metadata.size + reports.size);
+  for (const { A, AAAA, policyText = "" } of records.values())
+    bytes += 64 * (A.length + AAAA.length) + 10 * policyText.length;
+  for (const texts of [reports.values(), ...metadata.values()])
+    for (const text of texts) bytes += 10 * text.length;
+  return bytes;
 }

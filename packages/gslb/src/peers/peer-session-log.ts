@@ -10,6 +10,7 @@ export class PeerSessionLog {
   readonly #fields: { readonly zone: string; readonly peer: string };
   readonly #periodMs: number;
   #isLoggedAsLost = false;
+  #didRelayedZoneFit = true;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, { zone, geoTag, periodMs }: PeerSessionOptions) {
     this.#runtime = runtime;
@@ -46,6 +47,15 @@ export class PeerSessionLog {
       });
     else if (via === undefined && isReachable(state.reachability))
       log.info("peer is no longer followed through a relay", this.#fields);
+  }
+
+  logRelayedZone(fits: boolean): void {
+    if (this.#didRelayedZoneFit && !fits)
+      this.#runtime.log.warn(
+        "a peer's zone is not relayed, because it exceeds the memory limit for all peers",
+        this.#fields,
+      );
+    this.#didRelayedZoneFit = fits;
   }
 
   logTransferChange(failure: string | undefined, isOversized: boolean): void {

@@ -130,6 +130,17 @@ export class PeerSession {
     return this.#transfer.view;
   }
 
+  /** See `ViewMemory.reserveRelayed`. */
+  reserveRelayed(): boolean {
+    const fits = this.#transfer.memory?.reserveRelayed() ?? true;
+    this.#log.logRelayedZone(fits);
+    return fits;
+  }
+
+  releaseRelayed(): void {
+    this.#transfer.memory?.releaseRelayed();
+  }
+
   get contact(): PeerContact {
     const { reachability, fetch } = this.#state;
     const via = relayOf(this.#state);

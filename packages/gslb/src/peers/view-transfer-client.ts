@@ -82,6 +82,7 @@ interface Oversized {
 export class ViewTransfer {
   /** Empty and without a serial while the peer's declared hosts are unknown. */
   view: TransferredView;
+  readonly memory: ViewMemory | undefined;
   readonly #options: ViewTransferOptions;
   readonly #name: string;
   #key: TsigKey | undefined;
@@ -91,7 +92,6 @@ export class ViewTransfer {
   /** Since when transfers have left the view at this serial, although the peer reports a newer one. */
   #stuck: { readonly serial: number; readonly sinceMs: number } | undefined;
   #failure: string | undefined;
-  readonly #memory: ViewMemory | undefined;
   #oversized: Oversized | undefined;
   /** Only delays relayed transfers. */
   #relayedOversized: Oversized | undefined;
@@ -106,11 +106,11 @@ export class ViewTransfer {
     this.#name = localTargetsZone(options.zone);
     this.view = new TransferredView(options.zone);
     this.#retries = new TransferRetries(options.clock, options.periodMs, () => this.view);
-    this.#memory = options.openMemory?.(() => this.view);
+    this.memory = options.openMemory?.(() => this.view);
   }
 
   close(): void {
-    this.#memory?.[Symbol.dispose]();
+    this.memory?.[Symbol.dispose]();
   }
 
   /** The TSIG key for queries and transfers. Without it, nothing is transferred. */
@@ -345,7 +345,7 @@ export class ViewTransfer {
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;
       const { serial } = view;
-      using received = this.#memory?.receive();
+      using received = this.memory?.receive();
       const request = { zone: origin, primaries, signal, haveSerial, keepAlive };
       const { transfer, slices } = await this.#fetchWithTimeout(request, { received, hedgeMs });
       if (transfer.kind === "unreachable" && transfer.isTooLarge === true)
@@ -365,7 +365,7 @@ export class ViewTransfer {
       if (this.view !== view) break;
       // A direct and a relayed transfer can overlap. The slower one must not undo the faster.
       if (view.serial !== serial) return { change: undefined, isBehind: true };
-      const problem = prepared && this.#memory?.problemWith(prepared.size);
+      const problem = prepared && this.memory?.problemWith(prepared.size);
       if (problem !== undefined && transfer.kind === "whole") return { failure: problem, isTooLarge: true };
       // The IXFR does not apply to this view, or may be too large, so retry with AXFR.
       if (prepared === undefined || problem !== undefined) continue;

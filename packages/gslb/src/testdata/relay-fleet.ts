@@ -1,6 +1,7 @@
 import { DnsClient, ZoneTransferClient, type RecordSet } from "@meridian/dns";
 import { Simulation, type SimulationOptions } from "@meridian/runtime/sim";
 import { localTargetsZone } from "../names/zone-names.ts";
+import type { PeerMemory } from "../peers/peer-memory.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";
@@ -14,6 +15,7 @@ export interface MemberOptions {
   /** `released` shares the key but does not relay. */
   readonly kind?: "current" | "released" | "keyless" | "k8gb";
   readonly heartbeatMs?: number;
+  readonly memory?: PeerMemory;
 }
 
 /** One cluster: a DNS server with its own view, and sessions with all the others. */
@@ -78,6 +80,7 @@ export class RelayFleet {
       deadlineMs,
       periodMs,
       heartbeatMs,
+      memory: options.memory,
       restartWindowSeconds: 30,
       views,
       dnsClient,

@@ -1,5 +1,6 @@
 import type { RequestInterceptor } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
+import type { ViewMemory } from "../peer-memory.ts";
 import { servePrivateZones } from "../private-zones.ts";
 import { RecordSlices } from "../record-slices.ts";
 import type { TransferredView } from "../transferred-view.ts";
@@ -7,7 +8,7 @@ import { relayLabelPrefix, relayOrigin, reportSections, type RelayReport } from 
 import { RelayedZone } from "./relayed-zone.ts";
 
 /** The parts of a `PeerSession` that a relay reads. */
-export interface RelayedSession {
+export interface RelayedSession extends Pick<ViewMemory, "reserveRelayed" | "releaseRelayed"> {
   readonly zone: string;
   readonly geoTag: string;
   readonly transferredView: TransferredView;
@@ -79,8 +80,13 @@ export class RelayServer implements Disposable {
     if (session?.relayReport === undefined) return;
     const known = this.#zones.get(origin);
     known?.cancelDrop();
+    const drop = (): void => {
+      this.#zones.delete(origin);
+      session.releaseRelayed();
+    };
+    if (!session.reserveRelayed()) return drop();
     const zone = known?.zone ?? new RelayedZone(origin, session.zone);
-    const cancelDrop = clock.after(unusedMs, () => this.#zones.delete(origin));
+    const cancelDrop = clock.after(unusedMs, drop);
     const update = async (): Promise<void> => {
       const { transferredView: view, relayReport: report } = session;
       if (report) await new RecordSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));

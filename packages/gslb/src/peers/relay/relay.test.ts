@@ -5,6 +5,7 @@ import { metadataName } from "../../protocol/published-host.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import { fleetKey, hostNames, zoneName } from "../../testdata/peer-harness.ts";
 import { appHost, RelayFleet, type MemberOptions } from "../../testdata/relay-fleet.ts";
+import { PeerMemory } from "../peer-memory.ts";
 import { relayOrigin } from "./relay-protocol.ts";
 
 const three = ["eu", "us", "za"];
@@ -431,4 +432,31 @@ test("a report with a huge timeout keeps a dead peer for about 30 s", async (t) 
   fleet.at("us").replica.node.pause();
   await fleet.advance(31_000);
   assert.equal(fleet.seen("eu", "us"), usDown);
+});
+
+test("a relayed zone counts in the memory of all peers, and is dropped if it outgrows it", async () => {
+  const memory = new PeerMemory(2 ** 20);
+  const fleet = await relayed(three, { members: { za: { memory } } });
+  const usedBytes = (): number => memory.subLimits()[0]!.usedBytes;
+  const before = usedBytes();
+  fleet.publish("us", ["192.0.2.20"]);
+  await fleet.advance(2_000);
+  assert.ok(usedBytes() > before);
+  await fleet.advance(301_000);
+  assert.equal(usedBytes(), before);
+
+  const text = `"${"x".repeat(250)}" `.repeat(200).trim();
+  const names = ["a", "b", "c"].map((label) => metadataName(label, zoneName));
+  const zoneCounts = [];
+  for (const name of names) {
+    fleet.setInView("us", name, [{ name, type: "TXT", ttl: 0, data: [text] }]);
+    await fleet.advance(10_000);
+    zoneCounts.push(fleet.at("za").relay.zoneCount);
+  }
+  assert.deepEqual([zoneCounts, fleet.session("za", "us").contact.mode], [[1, 1, 0], "copy"]);
+  assert.equal(fleet.logs.filter((line) => line.includes("is not relayed")).length, 1);
+
+  fleet.setInView("us", names[0]!, []);
+  await fleet.advance(60_000);
+  assert.equal(fleet.seen("eu", "us"), "fresh 192.0.2.20");
 });
