@@ -23,8 +23,9 @@ export function toRecordSet(
   readonly set: RecordSet;
   readonly refused: readonly string[];
 } {
-  const targets = input.targets.filter((target) => isValidTarget(input.type, target));
-  const refused = input.targets.filter((target) => !isValidTarget(input.type, target));
+  const targets: string[] = [];
+  const refused: string[] = [];
+  for (const target of input.targets) (isValidTarget(input.type, target) ? targets : refused).push(target);
   const records = targets.map((target) => presentation(input.type, target));
   const isJoined = input.type === "TXT" && modes.txtTargets === "strings" && records.length > 1;
   const data = isJoined ? [records.join(" ")] : records;

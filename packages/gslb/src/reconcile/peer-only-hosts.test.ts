@@ -513,3 +513,26 @@ test("a failover does not wait for queued hosts that change again with it", asyn
   await setImmediate();
   assert.equal(fixture.answer(), "198.51.100.2");
 });
+
+test("a few hosts with many addresses are adopted and planned in slices", async (t) => {
+  const { hosts, sessions, views, tracked, answer, advance } = open();
+  await advance();
+  const labels = many.slice(0, 10);
+  let targets = Array.from({ length: 4_000 }, (_, at) => `198.18.${at >> 8}.${at & 255}`);
+  t.mock.method(views, "of", () => [{ geoTag: "us", family: "A", state: "fresh", targets, verdict: "" }]);
+  const current = (): number =>
+    labels.filter((label) => answer(`${label}.${zone}`) === targets.join(" ")).length;
+  sessions[0].declare(Object.fromEntries(labels.map((label) => [label, failover])));
+  hosts.touchZone(zone);
+  await setImmediate();
+  assert.equal(tracked.size, 3);
+  await advance();
+  assert.equal(current(), 10);
+
+  targets = targets.slice(1);
+  hosts.touchHostsOf(zone);
+  await setImmediate();
+  assert.equal(current(), 0);
+  await advance();
+  assert.equal(current(), 10);
+});

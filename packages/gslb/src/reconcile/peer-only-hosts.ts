@@ -49,6 +49,8 @@ export interface PeerOnlyHostsOptions extends PeerDeclarationsOptions, PeerOnlyS
   readonly meter?: ControllerMeter | undefined;
 }
 
+/** Planning this many addresses takes about as long as planning another host. */
+const addressesPerStep = 50;
 const storeAfterMs = 2_000;
 /** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
@@ -107,6 +109,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
         isPeerOnly: (host) => !this.#localHosts.has(host),
         isLeaving: (host) => this.#leaving.has(host),
         admit: (zone, hosts) => this.#admit(zone, hosts),
+        extraSteps: (host) => this.#extraSteps(host),
         byShard: (hosts) => this.byShard(hosts),
         adopt: (host, declared) => this.#adopt(host, declared),
         withdraw: (host) => this.#withdraw(host),
@@ -314,17 +317,29 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const slices = this.#options.slices?.();
     const isQueued = (host: string): boolean => slices?.has(this.#dirtyHosts.get(host) ?? "") === true;
     // Without this filter, hosts that keep changing would queue more and more jobs ahead of all others.
-    const hosts = touched.length <= unslicedHostsMax ? touched : touched.filter((host) => !isQueued(host));
+    const hosts = this.#isSmall(touched) ? touched : touched.filter((host) => !isQueued(host));
     const job = this.#forEach(hosts, (host) => {
       if (this.#dirtyHosts.delete(host) && this.#hosts.has(host)) this.#planAndStore(host);
     });
     if (job !== undefined) for (const host of hosts) this.#dirtyHosts.set(host, job);
   }
 
+  #extraSteps(host: string): number {
+    const views = this.#hosts.get(host)?.decision?.views ?? [];
+    const addresses = views.reduce((sum, { targets }) => sum + targets.length, 0);
+    return Math.floor(addresses / addressesPerStep);
+  }
+
+  #isSmall(hosts: Iterable<string>): boolean {
+    let steps = 0;
+    for (const host of hosts) if ((steps += 1 + this.#extraSteps(host)) > unslicedHostsMax) return false;
+    return true;
+  }
+
   /** Visits many hosts in slices, and a few at once. @returns the key of the sliced job, if any */
   #forEach(hosts: readonly string[], visit: (host: string) => void): string | undefined {
     const slices = this.#options.slices?.();
-    if (slices?.isRunning !== true || hosts.length <= unslicedHostsMax) {
+    if (slices?.isRunning !== true || this.#isSmall(hosts)) {
       hosts.forEach(visit);
       return undefined;
     }
@@ -420,7 +435,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<void> {
     // Otherwise the DNSEndpoints that need no write would all be planned in one turn of the event loop.
-    if (this.#hosts.size > unslicedHostsMax) await this.#runtime.clock.sleep(0, signal);
+    if (!this.#isSmall(this.#hosts.keys())) await this.#runtime.clock.sleep(0, signal);
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const host of this.#shards.hostsOf(key)) {
       const remainingMs = (this.#handingOver.get(host) ?? Infinity) - nowMs;

@@ -23,6 +23,8 @@ export interface SyncedHosts {
     host: string,
     declared: { readonly zone: string; readonly policy: PublishedPolicy | undefined },
   ): void;
+  /** How many further steps a host counts as because of the addresses in its last plan. */
+  extraSteps(host: string): number;
   withdraw(host: string): void;
 }
 
@@ -120,7 +122,10 @@ export class PeerOnlySync {
         known?.zone === zone
           ? !deepEqual(policy ?? known.policy, known.policy)
           : declarations.declares(zone, host);
-      if (isChanged && isPeerOnly(host) && isServed()) hosts.adopt(host, { zone, policy });
+      if (isChanged && isPeerOnly(host) && isServed()) {
+        hosts.adopt(host, { zone, policy });
+        for (let left = hosts.extraSteps(host); left > 0; left--) yield;
+      }
       yield;
     }
     // `PeerOnlyHosts.touchAll` misses a removed zone that has no hosts yet.
