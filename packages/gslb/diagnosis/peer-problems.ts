@@ -2,6 +2,7 @@ import type { PeerLinkState } from "../src/state/cluster-state.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { oversizedPeerEffect, oversizedPeerRemedy } from "../src/text/oversized-peer.ts";
 import { listed } from "../src/text/phrases.ts";
+import { transferRemedy } from "../src/text/transfer-remedy.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
 
@@ -72,7 +73,7 @@ function linkFault(peer: PeerLinkState): PeerFault | undefined {
       `${text}; ${oversizedPeerEffect}`,
       `To restore transfers, ${oversizedPeerRemedy(transferFailure)}.`,
     );
-  return warning("TransferFailed", text, "Expose its DNS port over TCP.");
+  return warning("TransferFailed", text, `To restore transfers, ${transferRemedy(transferFailure)}.`);
 }
 
 function authenticationFault({

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ZoneTransferClient, type ZoneTransfer } from "@meridian/dns";
+import { zoneConditions } from "../decide/conditions/zone-conditions.ts";
 import { publishedName } from "../protocol/published-host.ts";
 import {
   fleetKey,
@@ -57,6 +58,14 @@ for (const [name, fault] of Object.entries(faults))
       await advance(100);
       assert.notEqual(session.transferFailure, undefined);
     }
+    const { message } = zoneConditions({
+      delegation: { kind: "withdrawing", message: "" },
+      unknown: [],
+      unreachable: [],
+      peerCount: 1,
+      failedTransfers: [session.transferFailure!],
+    }).find(({ reason }) => reason === "TransferFailed")!;
+    assert.match(message, name.endsWith("refused") ? /over TCP$/ : /outdated replica$/);
     mock.restore();
     await advance(2 * periodMs);
     assert.deepEqual([session.transferFailure, session.transferredView.serial], [undefined, 3]);

@@ -9,13 +9,18 @@ export class PeerSessionLog {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #fields: { readonly zone: string; readonly peer: string };
   readonly #periodMs: number;
+  readonly #oversizedAdvice: PeerSessionOptions["oversizedAdvice"];
   #isLoggedAsLost = false;
   #didRelayedZoneFit = true;
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, { zone, geoTag, periodMs }: PeerSessionOptions) {
+  constructor(
+    runtime: Pick<Runtime, "clock" | "log">,
+    { zone, geoTag, periodMs, oversizedAdvice }: PeerSessionOptions,
+  ) {
     this.#runtime = runtime;
     this.#fields = { zone, peer: geoTag };
     this.#periodMs = periodMs;
+    this.#oversizedAdvice = oversizedAdvice;
   }
 
   /**
@@ -67,6 +72,7 @@ export class PeerSessionLog {
         reason: failure,
         effect: oversizedPeerEffect,
         remedy: oversizedPeerRemedy(failure),
+        ...this.#oversizedAdvice,
       });
     log.warn("zone transfer from a peer failed; querying each host over UDP instead", {
       ...this.#fields,

@@ -14,6 +14,8 @@ export interface SharedSessionOptions extends PeerTimeouts {
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
   /** Limits the transferred views. A peer that exceeds the limit is polled per host. */
   readonly memory?: PeerMemory | undefined;
+  /** Replaces what the log says about a peer that exceeds the limit. */
+  readonly oversizedAdvice?: { readonly effect: string; readonly remedy: string };
   /** If a TSIG key is set, treat a peer that does not authenticate as unreachable instead of polling it per host. */
   readonly requiresAuthentication?: boolean | undefined;
   /** The interval between heartbeats. If 0 or absent, the peer is only polled. */

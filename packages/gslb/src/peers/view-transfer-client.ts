@@ -13,6 +13,7 @@ import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { stalledTransferText } from "../text/transfer-remedy.ts";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { isSameServer } from "./peer-session-state.ts";
@@ -281,7 +282,7 @@ export class ViewTransfer {
     if (this.#failure === undefined) {
       let result = known ?? (await this.#transferTo(serial, { server, ...request }, signal));
       if (!("failure" in result) && this.#isStuck(reported))
-        result = { failure: `TCP ${formatEndpoint(server)}: transfers do not return serial ${reported}` };
+        result = { failure: `TCP ${formatEndpoint(server)}: ${stalledTransferText} ${reported}` };
       if (!("failure" in result)) return transferred(serial, server, result);
       if (result.isTooLarge === true) this.#oversized = this.#attempted(undefined, serial);
       if (result.failure !== undefined) this.#setFailure(result.failure);

@@ -75,6 +75,10 @@ export async function startWitness(
     restartWindowSeconds,
     requiresAuthentication: true,
     memory: new PeerMemory(viewBytesMax),
+    oversizedAdvice: {
+      effect: "the cluster is not relayed",
+      remedy: "remove hosts or records from the cluster; the witness's limits are fixed",
+    },
     // No host is tracked, so there is nothing to persist.
     views: new PeerViews(clock, { get: () => undefined, set: () => {} }),
     geoTag: self,

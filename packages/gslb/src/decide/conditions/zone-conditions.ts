@@ -1,5 +1,6 @@
 import { oversizedPeerEffect, oversizedPeerRemedy } from "../../text/oversized-peer.ts";
 import type { ZonePair } from "../../names/zone-names.ts";
+import { transferRemedy } from "../../text/transfer-remedy.ts";
 import type { ConditionOutcome } from "./condition-types.ts";
 
 type OwnDelegation = ZonePair & { readonly ownNameServer: string };
@@ -104,7 +105,7 @@ function peersReachable(facts: ZoneFacts): ConditionOutcome {
       return { type, status: "False", reason: "PeerTooLarge", message };
     }
     if (failedTransfers.length > 0) {
-      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; expose the peer's DNS port over TCP`;
+      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; ${transferRemedy(...failedTransfers)}`;
       return { type, status: "False", reason: "TransferFailed", message };
     }
     const [reason, message] =
