@@ -284,14 +284,14 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     const labels = (value: string | null) =>
       Object.fromEntries(Array.from({ length: 6_000 }, (_, index) => [`a${index}`, value]));
     const kinds = ["gslbs.k8gb.io", "ingress", "dnsendpoint"];
-    await patch("ingress", { metadata: { labels: { tier: "web" } } });
-    await patch("gslbs.k8gb.io", { spec: { resourceRef: { name: null, matchLabels: { tier: "web" } } } });
     await using operator = await cluster.startOperator();
     await eventually("the status is written", async () =>
       assert.match(await get("gslbs.k8gb.io", ".status.serviceHealth"), /"Healthy"/),
     );
 
     for (const kind of kinds) await patch(kind, { metadata: { labels: labels("") } });
+    await patch("ingress", { metadata: { labels: { tier: "web" } } });
+    await patch("gslbs.k8gb.io", { spec: { resourceRef: { name: null, matchLabels: { tier: "web" } } } });
     await untilLogged(operator.container, /metadata.labels of DNSEndpoint e2e\/web has over 5000 entries/);
     for (const ready of [false, true]) {
       await patch(
@@ -303,7 +303,7 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
       await eventually("the limit is reported", async () => {
         const conditions = await get("gslbs.k8gb.io", ".status.conditions");
         assert.match(conditions, /cannot be checked.*metadata.labels of Ingress e2e\/web/);
-        assert.match(conditions, /the operator rejected the DNSEndpoint/);
+        assert.match(conditions, /the operator rejected the DNSEndpoint: metadata.labels/);
         assert.match(await operator.metrics(), /^meridian_budget_refused\{.*limit="map"\} 1$/m);
       });
     }

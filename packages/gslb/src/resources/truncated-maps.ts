@@ -1,5 +1,5 @@
 import { truncatedMapOf } from "@meridian/controller";
-import { objectKey, unprocessable, type KubeObject, type LabelSelector } from "@meridian/kube";
+import { objectKey, badRequest, type KubeObject, type LabelSelector } from "@meridian/kube";
 
 /** The entries of each map that an informer caches. The weight labels of a full record set fit. */
 export const mapEntriesMax = 5_000;
@@ -18,7 +18,7 @@ export function truncationOf(object: KubeObject | undefined): string | undefined
  */
 export function throwIfTruncated(object: KubeObject | undefined): void {
   const truncation = truncationOf(object);
-  if (truncation !== undefined) throw unprocessable(truncation);
+  if (truncation !== undefined) throw badRequest(truncation);
 }
 
 /** Not a valid label name, so no object has it. */
