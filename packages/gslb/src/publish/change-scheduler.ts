@@ -174,8 +174,8 @@ export class ChangeScheduler {
     enqueueStale();
     // A prepared state is applied even if there is a newer one, or an object that keeps changing would never be served.
     for (const [key, state] of this.#prepared()) {
-      // A plan may be a failover, so it does not wait for the next batch.
-      if (isPlanned(state.source) || !isFull())
+      // A Gslb's plan may be a failover, so it does not wait. Peer-only hosts do, because they are not built in slices.
+      if (state.source?.isOwn === true || !isFull())
         this.#used.records += this.#guard(key, () => this.#commit(key, byKey, state)) ?? 1;
     }
     const take = (key: string): number =>

@@ -330,3 +330,12 @@ test("a zone that is added while a change waits gets the names that are not inde
     "192.0.2.2",
   ]);
 });
+
+test("large peer-only DNSEndpoints are built in separate batches", async () => {
+  const { put, settle, zone, versionOf } = await openFixture();
+  const seen = new Set<number>();
+  zone.observe(() => seen.add(versionOf("a0") + versionOf("b0")));
+  for (const name of ["a", "b"]) put(`peer-only/${name}`, many(name, unslicedRecordsMax + 1, 1));
+  await settle();
+  assert.deepEqual([...seen], [1, 2]);
+});
