@@ -216,8 +216,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "RecordRefused",
         "False",
-        "The DNS server cannot serve a record, for example because an older DNSEndpoint has its name.",
-        "Delete or correct the DNSEndpoint that the message names.",
+        "The DNS server cannot serve a record, for example because an older DNSEndpoint has its name, or a host has more addresses than a record set holds.",
+        "Delete or correct the DNSEndpoint that the message names, or expose fewer addresses.",
       ],
       [
         "TooManyPeerAddresses",
@@ -228,7 +228,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "WriteRefused",
         "False",
-        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` lists one address per host.",
+        "The API server rejected the DNSEndpoint, or it has too many labels or annotations. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` lists one address per host.",
         "Check admission policies, quotas and RBAC permissions. If the request is too large, split the hosts across several Gslbs.",
       ],
     ],
@@ -640,7 +640,7 @@ const zoneConditions: readonly Condition[] = [
         "TransferFailed",
         "False",
         "Zone transfers from a peer fail. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered.",
-        "Expose the peer's DNS port over TCP.",
+        "Expose the peer's DNS port over TCP. If transfers return an old serial, restart the peer's outdated replica.",
       ],
     ],
   },
