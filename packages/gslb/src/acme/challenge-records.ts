@@ -13,6 +13,7 @@ import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
 import { reservedSubtree } from "../publish/reserved-names.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Steps } from "../tasks/steps.ts";
+import { counted } from "../text/phrases.ts";
 
 /** A record that is not served. */
 export interface RefusedRecord {
@@ -101,6 +102,9 @@ function isChallenge({ name, type }: GuardedRecord): boolean {
   return type === "TXT" && !name.startsWith("*.");
 }
 
+/** Far more than a namespace may serve. Each refused value is read again for every event and scrape. */
+const valuesMax = 20_000;
+
 function* addValues(
   { name, type, targets }: GuardedRecord,
   { geoTag, namespace, isTrusted }: ChallengeWriter,
@@ -108,6 +112,10 @@ function* addValues(
 ): Steps {
   for (const target of new Set(targets)) {
     yield;
+    if (screened.challenges.length + screened.refused.length >= valuesMax) {
+      const reason = `the DNSEndpoint has over ${counted(valuesMax, "challenge value")}; remove those that are no longer needed`;
+      return void screened.refused.push({ name, type, reason });
+    }
     const data = txtData(target);
     if (data !== undefined) screened.challenges.push({ geoTag, namespace, isTrusted, name, data });
     else {

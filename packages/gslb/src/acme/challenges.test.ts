@@ -252,3 +252,11 @@ test("a DNSEndpoint is screened again if an owner changed while it was prepared"
   challenges.update(index, new Set());
   assert.deepEqual([fixture.served("app"), challenges.takeStaleKeys()], [[], [source.key]]);
 });
+
+test("the values beyond 20,000 in a DNSEndpoint are one refusal", () => {
+  const fixture = new Fixture();
+  fixture.put("tenant/x", 0, [txt("a", 30_000)]);
+  const { explained } = fixture.challenges;
+  assert.deepEqual([fixture.served("a").length, explained.length], [16, 20_001]);
+  assert.match(explained.at(-1)!.refusal!, /has over 20,000 challenge values/);
+});

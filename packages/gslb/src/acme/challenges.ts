@@ -104,16 +104,12 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   get explained(): readonly ExplainedChallenge[] {
     const explain = (zone: string, challenge: Challenge, refusal?: string): ExplainedChallenge => {
       const { name, data, geoTag, namespace } = challenge;
-      return refusal === undefined
-        ? { zone, name, type: "TXT", data, geoTag, namespace }
-        : { zone, name, type: "TXT", data, geoTag, namespace, refusal };
+      return { zone, name, type: "TXT", data, geoTag, namespace, ...(refusal && { refusal }) };
     };
     const endpoints = [...this.#endpoints.values()].sort(byAge);
-    // `flatMap` is several times slower, and a scrape reads every refused value.
-    const own: ExplainedChallenge[] = [];
-    for (const endpoint of endpoints)
-      for (const [at, { zone, challenge }] of endpoint.values.entries())
-        own.push(explain(zone, challenge, this.#refusal(endpoint, at)));
+    const own = endpoints.flatMap((endpoint) =>
+      endpoint.values.map(({ zone, challenge }, at) => explain(zone, challenge, this.#refusal(endpoint, at))),
+    );
     const ofPeers = [...this.#zones].flatMap(([zone, planned]) =>
       planned.ofPeers.map((challenge) => explain(zone, challenge, planned.refusals.get(challenge))),
     );
@@ -368,12 +364,11 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
       // Its refusals may be out of date. It is reported once it has been screened again.
       if (this.#outdated.has(key) && !this.#isBeyondLimit(key)) continue;
       const endpoint = this.#endpoints.get(key)!;
-      const refused = [...endpoint.refused];
-      for (const [at, { challenge }] of endpoint.values.entries()) {
+      const values = endpoint.values.flatMap(({ challenge: { name } }, at) => {
         const reason = this.#refusal(endpoint, at);
-        if (reason !== undefined) refused.push({ name: challenge.name, type: "TXT", reason });
-      }
-      this.#options.events.report(key, endpoint.object, refused);
+        return reason === undefined ? [] : { name, type: "TXT", reason };
+      });
+      this.#options.events.report(key, endpoint.object, [...endpoint.refused, ...values]);
     }
     this.#unreported.clear();
   }
