@@ -35,6 +35,8 @@ interface Account {
 const allPeersFactor = 1.5;
 /** A peer below this part of the limit is never refused because of the others. */
 const guaranteedShare = 1 / 8;
+/** Relayed zones always get this part of the limit. A broken link needs two, and an ordinary one takes under a quarter of its view. */
+const relayedShare = 1 / 2;
 /** What a host costs for each further peer that declares it, relative to the first. */
 const repeatedHostShare = 1 / 8;
 /** Summing over all peers' hosts is slow, so it is repeated only after a view has grown by this part of the limit. */
@@ -91,14 +93,13 @@ export class PeerMemory {
     return [...this.#accounts].reduce((sum, each) => sum + each.relayedBytes, 0);
   }
 
-  /** Relayed zones get what the views leave, or the guaranteed share. They never displace a view, which this cluster's answers need. */
+  /** Relayed zones get what the views leave, or `relayedShare`. They never displace a view, which this cluster's answers need. */
   #reserveRelayed(account: Account): boolean {
     account.relayedBytes = relayedBytes(account.view());
     const leftBytes = allPeersFactor * this.#limitBytes - this.#relayedBytes;
     const views = Array.from(this.#accounts, ({ view }) => view());
     const fits =
-      this.#relayedBytes <= guaranteedShare * this.#limitBytes ||
-      distinctBytes(views, leftBytes) <= leftBytes;
+      this.#relayedBytes <= relayedShare * this.#limitBytes || distinctBytes(views, leftBytes) <= leftBytes;
     if (!fits) account.relayedBytes = 0;
     return fits;
   }

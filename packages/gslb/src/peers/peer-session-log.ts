@@ -58,7 +58,7 @@ export class PeerSessionLog {
     if (this.#didRelayedZoneFit && !fits)
       this.#runtime.log.warn(
         "a peer's zone is not relayed, because it exceeds the memory limit for all peers",
-        this.#fields,
+        { ...this.#fields, remedy: this.#oversizedAdvice?.remedy ?? oversizedPeerRemedy("") },
       );
     this.#didRelayedZoneFit = fits;
   }

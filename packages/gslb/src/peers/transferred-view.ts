@@ -238,8 +238,12 @@ export class TransferredView {
         const label = type === "TXT" ? metadataLabel(name, this.#zone) : undefined;
         if (label === undefined || isHostReportLabel(label)) continue;
         const texts = new Set(metadata.get(label));
-        for (const text of data)
-          if (sets === added ? texts.size === texts.add(text).size : !texts.delete(text)) return undefined;
+        for (const text of data) {
+          const isAdded = sets === added;
+          if (texts.has(text) === isAdded) return undefined;
+          if (isAdded) texts.add(text);
+          else texts.delete(text);
+        }
         if (texts.size === 0) metadata.delete(label);
         else metadata.set(label, [...texts].sort());
         yield;
