@@ -25,13 +25,16 @@ test("the stamp changes with the file, and is undefined if the file is missing",
   }
 });
 
-test("a database is read only if two versions fit into the memory limit", async (context) => {
+test("a database must fit into the memory limit, and twice for a reload", async (context) => {
   const folder = await mkdtemp(join(tmpdir(), "meridian-watched-"));
   context.after(() => rm(folder, { recursive: true }));
   const file = watchedFile(join(folder, "geo.mmdb"));
   await writeFile(file.path, new Uint8Array(2 ** 20));
-  let limitMiB = 65;
+  let limitMiB = 64;
   context.mock.method(process, "constrainedMemory", () => limitMiB * 2 ** 20);
+  await assert.rejects(file.read({ isText: false }), /at least 65 MiB/);
+  limitMiB = 65;
+  assert.equal((await file.read({ isText: false })).length, 2 ** 20);
   await assert.rejects(file.read({ isText: false }), /needs a memory limit of at least 66 MiB/);
   for (limitMiB of [66, 0]) assert.equal((await file.read({ isText: false })).length, 2 ** 20);
 });
