@@ -4,7 +4,7 @@ import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
-import { differenceIn, isTooLarge } from "../src/text/stored-messages.ts";
+import { differenceIn, isMapTruncation, isTooLarge } from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
@@ -34,6 +34,8 @@ const gslbRemedies = new Map([
     "DeletionGrace",
     'Apply the Gslb again. If the deletion was intended, wait, or run "meridian end-grace HOST".',
   ],
+  ["LongMap", "Remove unused entries from the field that the message names."],
+  ["TooManyAddresses", "Expose fewer addresses."],
   ["TooLarge", "Split the hosts across several Gslbs."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
   ["HealthCheckFailing", "Check the load balancer, the application and the check's annotations."],
@@ -184,12 +186,7 @@ export function gslbProblems(
     const isSplit = type === "AnswersAgree";
     const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
     const failsCheck = faults.some((each) => each.gslb === gslb && each.reason === "HealthCheckFailing");
-    const cause =
-      reason === "WriteRefused" && isTooLarge(message)
-        ? "TooLarge"
-        : type === "Healthy" && failsCheck
-          ? "HealthCheckFailing"
-          : reason;
+    const cause = type === "Healthy" && failsCheck ? "HealthCheckFailing" : causeOf(reason, message);
     return {
       severity: isSplit ? "error" : "warning",
       reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
@@ -225,4 +222,12 @@ function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> 
   return hosts.length === 0
     ? {}
     : { hosts: hosts.toSorted().slice(0, namedHostsMax), hostCount: hosts.length };
+}
+
+/** The key in `gslbRemedies`. Some reasons have several causes. */
+function causeOf(reason: string, message: string): string {
+  if (reason === "RecordRefused" && message.includes("expose fewer addresses")) return "TooManyAddresses";
+  if (reason !== "WriteRefused") return reason;
+  if (isMapTruncation(message)) return "LongMap";
+  return isTooLarge(message) ? "TooLarge" : reason;
 }

@@ -18,7 +18,7 @@ import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
-import { limitMaps, withMapLimit } from "./map-limit.ts";
+import { limitMaps } from "./map-limit.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf, type RequestSubject } from "./request-subject.ts";
@@ -42,7 +42,13 @@ import { deadlineExceeded, type Exchange, type Transport } from "./transport.ts"
 import { readRawList } from "./raw-list.ts";
 import { decodeAhead } from "./decode-ahead.ts";
 import { SlicedJsonParser } from "./sliced-json.ts";
-import { openRawWatch, openWatchStream, type RawWatch, type WatchBody } from "./watch-stream.ts";
+import {
+  openRawWatch,
+  openWatchStream,
+  withMapLimit,
+  type RawWatch,
+  type WatchBody,
+} from "./watch-stream.ts";
 import { responseFormat } from "./wire-format.ts";
 
 /** Grace period after `timeoutSeconds` before the client closes a watch that the server left open. */

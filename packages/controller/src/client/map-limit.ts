@@ -1,6 +1,5 @@
 import { isText, skipToKey, skipToValue, skipValue, unsure } from "./json-scan.ts";
 import type { ObjectReading } from "./object-reading.ts";
-import type { RawWatch } from "./watch-stream.ts";
 
 /** Limits the entries of labels, annotations and other maps. See `InformerOptions.mapLimit`. */
 export interface MapLimit {
@@ -31,20 +30,6 @@ const pathLengthMax = 200;
 export function truncatedMapOf(object: object | undefined): string | undefined {
   const { truncatedMap } = (object ?? {}) as { readonly truncatedMap?: unknown };
   return typeof truncatedMap === "string" ? truncatedMap : undefined;
-}
-
-/** Applies `limitMaps` to each event of a watch. */
-export function withMapLimit(watch: RawWatch, limit: MapLimit | undefined): RawWatch {
-  if (limit === undefined) return watch;
-  return {
-    close: () => watch.close(),
-    read: (onEvent, onSkipped) =>
-      watch.read(
-        (event) =>
-          onEvent("reading" in event ? { ...event, reading: limitMaps(event.reading, limit) } : event),
-        onSkipped,
-      ),
-  };
 }
 
 /**
@@ -108,7 +93,7 @@ function findExcess(
       parents.length === 1 &&
       pathOf(json, [...parents, container]) === "metadata.managedFields"
     ) {
-      // It has a key for each key of the status, which must not count as a truncation.
+      // `managedFields` repeats the keys of a large status, which must not count as a truncation.
       const end = skipValue(json, at - 1);
       removed.push([at, end - 1]);
       at = end;
@@ -120,7 +105,7 @@ function findExcess(
   return { removed, path };
 }
 
-/** Tests keys by their offsets, which must increase. One search passes many keys, which is far faster than decoding each. */
+/** Tests keys by their offsets, which must increase. One search skips many keys, which is far faster than decoding each. */
 function keyMatcher(json: Buffer, { source }: RegExp): (keyAt: number) => boolean {
   const pattern = new RegExp(`"(?:${source})"`, "g");
   let text: string | undefined;

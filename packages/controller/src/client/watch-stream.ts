@@ -5,6 +5,7 @@ import type { DeadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
 import { decodeJsonStream, documentBytesMaxDefault, documentStart } from "./json-stream.ts";
+import { limitMaps, type MapLimit } from "./map-limit.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type { WatchEvent, WatchStream } from "./requests.ts";
 import { WatchEventReader, parseWatchEvent } from "./watch-event-reader.ts";
@@ -116,4 +117,18 @@ function streamError(error: unknown, { deadline, subject }: WatchBody): unknown 
   if (isApiError(error)) return error;
   const reason = error instanceof ControllerError ? error.code : "TruncatedResponse";
   return new ApiError({ subject, reason, message: messageOf(error), cause: error });
+}
+
+/** Applies `limitMaps` to each event of a watch. */
+export function withMapLimit(watch: RawWatch, limit: MapLimit | undefined): RawWatch {
+  if (limit === undefined) return watch;
+  return {
+    close: () => watch.close(),
+    read: (onEvent, onSkipped) =>
+      watch.read(
+        (event) =>
+          onEvent("reading" in event ? { ...event, reading: limitMaps(event.reading, limit) } : event),
+        onSkipped,
+      ),
+  };
 }

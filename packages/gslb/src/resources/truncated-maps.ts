@@ -24,14 +24,15 @@ export function throwIfTruncated(object: KubeObject | undefined): void {
 /** Not a valid label name, so no object has it. */
 const truncatedLabel = "(truncated)";
 
-/** Matches the `selectableLabels` of an object with a truncated map in its metadata. */
+/** Matches the `selectableLabels` of an object whose labels are truncated. */
 export const truncatedSelector: LabelSelector = {
   requirements: [{ key: truncatedLabel, operator: "=", values: [""] }],
 };
 
 export function selectableLabels(object: KubeObject): Readonly<Record<string, string>> | undefined {
   const labels = object.metadata.labels ?? undefined;
-  return hasTruncatedMetadata(object) ? { ...labels, [truncatedLabel]: "" } : labels;
+  const isTruncated = hasTruncatedMetadata(object) && Object.keys(labels ?? {}).length >= mapEntriesMax;
+  return isTruncated ? { ...labels, [truncatedLabel]: "" } : labels;
 }
 
 export function hasTruncatedMetadata(object: KubeObject | undefined): boolean {

@@ -60,7 +60,12 @@ export function isTooLarge(message = ""): boolean {
   return /request (entity|is) too large|(message|body is) larger than/i.test(message);
 }
 
-/** Who rejected a write, given the error's message. See `throwIfTruncated`. */
+/** Whether a message includes a result of `truncationOf`. */
+export function isMapTruncation(message: string): boolean {
+  return message.includes("entries, and the operator ignores the rest");
+}
+
+/** Who rejected a write, given the error's message. */
 export function rejectedBy(message: string): string {
-  return message.includes("the operator ignores the rest") ? "the operator" : "the API server";
+  return isMapTruncation(message) ? "the operator" : "the API server";
 }
