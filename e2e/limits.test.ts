@@ -290,8 +290,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     );
 
     for (const kind of kinds) await patch(kind, { metadata: { labels: labels("") } });
-    await patch("ingress", { metadata: { labels: { tier: "web" } } });
-    await patch("gslbs.k8gb.io", { spec: { resourceRef: { name: null, matchLabels: { tier: "web" } } } });
+    await patch("ingress", { metadata: { labels: { app: "web" } } });
+    await patch("gslbs.k8gb.io", { spec: { resourceRef: { name: null, matchLabels: { app: "web" } } } });
     await untilLogged(operator.container, /metadata.labels of DNSEndpoint e2e\/web has over 5000 entries/);
     for (const ready of [false, true]) {
       await patch(
@@ -302,7 +302,7 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
       await operator.untilAnswered(`localtargets-${hostOf(application)}`, ready ? ["192.0.2.1"] : []);
       await eventually("the limit is reported", async () => {
         const conditions = await get("gslbs.k8gb.io", ".status.conditions");
-        assert.match(conditions, /cannot be checked.*metadata.labels of Ingress e2e\/web/);
+        assert.match(conditions, /all references are resolved/);
         assert.match(conditions, /the operator rejected the DNSEndpoint: metadata.labels/);
         assert.match(await operator.metrics(), /^meridian_budget_refused\{.*limit="map"\} 1$/m);
       });

@@ -227,7 +227,6 @@ function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> 
 /** The key in `gslbRemedies`. Some reasons have several causes. */
 function causeOf(reason: string, message: string): string {
   if (reason === "RecordRefused" && message.includes("expose fewer addresses")) return "TooManyAddresses";
-  if (reason !== "WriteRefused") return reason;
   if (isMapTruncation(message)) return "LongMap";
-  return isTooLarge(message) ? "TooLarge" : reason;
+  return reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
 }

@@ -1,6 +1,5 @@
 import type { Informer } from "@meridian/controller";
 import { matchesLabels, type KubeObject, type LabelSelector } from "@meridian/kube";
-import { selectableLabels } from "../resources/truncated-maps.ts";
 import { textHash } from "../text/text-hash.ts";
 
 const indexName = "labels";
@@ -17,7 +16,7 @@ export class LabelIndex<T extends KubeObject = KubeObject> {
 
   constructor(informer: Informer<T>) {
     this.#informer = informer;
-    this.#labels = informer.addSummaries(indexName, selectableLabels);
+    this.#labels = informer.addSummaries(indexName, ({ metadata }) => metadata.labels ?? undefined);
     informer.addIndex(indexName, bucketsOf);
   }
 

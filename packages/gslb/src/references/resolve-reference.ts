@@ -4,7 +4,6 @@ import { canonicalName } from "../names/dns-name.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { truncatedSelector, truncationOf } from "../resources/truncated-maps.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { truncatedList } from "../text/phrases.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
@@ -186,12 +185,6 @@ function* bySelector(
   if (found.length === 1) return findObject(reads, objects, { key: found[0]!, namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
-  const [truncated] =
-    found.length === 0 ? source.matching({ kind: objects, selector: truncatedSelector, namespace }) : [];
-  if (truncated !== undefined) {
-    const message = `the selector of spec.resourceRef cannot be checked, so the Gslb keeps its last hosts and Services: ${truncationOf(reads.get(objects, truncated))}`;
-    return { is: "missing", why: { reason: "TooComplex", message, gone: false } };
-  }
   const all = found.map((key) => parseObjectKey(key).name);
   const names = found.length === 0 ? "" : ` (${truncatedList(all, 10)})`;
   const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}${names}; correct the labels or the selector of spec.resourceRef`;

@@ -1,5 +1,5 @@
 import { truncatedMapOf } from "@meridian/controller";
-import { objectKey, badRequest, type KubeObject, type LabelSelector } from "@meridian/kube";
+import { objectKey, badRequest, type KubeObject } from "@meridian/kube";
 
 /** The entries of each map that an informer caches. The weight labels of a full record set fit. */
 export const mapEntriesMax = 5_000;
@@ -19,20 +19,6 @@ export function truncationOf(object: KubeObject | undefined): string | undefined
 export function throwIfTruncated(object: KubeObject | undefined): void {
   const truncation = truncationOf(object);
   if (truncation !== undefined) throw badRequest(truncation);
-}
-
-/** Not a valid label name, so no object has it. */
-const truncatedLabel = "(truncated)";
-
-/** Matches the `selectableLabels` of an object whose labels are truncated. */
-export const truncatedSelector: LabelSelector = {
-  requirements: [{ key: truncatedLabel, operator: "=", values: [""] }],
-};
-
-export function selectableLabels(object: KubeObject): Readonly<Record<string, string>> | undefined {
-  const labels = object.metadata.labels ?? undefined;
-  const isTruncated = hasTruncatedMetadata(object) && Object.keys(labels ?? {}).length >= mapEntriesMax;
-  return isTruncated ? { ...labels, [truncatedLabel]: "" } : labels;
 }
 
 export function hasTruncatedMetadata(object: KubeObject | undefined): boolean {

@@ -24,7 +24,8 @@ const prefixes = [
  * @param geoTags the keys of `spec.strategy.weight`
  */
 export function mapLimitFor(geoTags: readonly string[]): MapLimit {
-  const keys = [...reconciledAnnotations, adoptedAnnotation, "strategy", ...geoTags];
+  // `app` is the usual key of a selector, and `strategy` is a label of DNS records.
+  const keys = [...reconciledAnnotations, adoptedAnnotation, "app", "strategy", ...geoTags];
   const anyOf = (texts: readonly string[]): string => texts.join("|").replaceAll(".", "\\.");
   return { entriesMax: mapEntriesMax, neededKeys: new RegExp(`${anyOf(keys)}|(?:${anyOf(prefixes)})[^"]*`) };
 }
