@@ -18,7 +18,7 @@ import { parseWriteOptions, type WriteOptions } from "../decoding/write-options.
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeJsonText, decodeYamlText } from "../http/body.ts";
 import { parseMediaType } from "../http/media-type.ts";
-import { type DecodedJson } from "../json/json-text.ts";
+import type { DecodedJson } from "../json/json-text.ts";
 import { withinDepthLimit } from "../json/patch-depth.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import { respondObject } from "./respond-object.ts";

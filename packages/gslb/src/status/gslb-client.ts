@@ -1,4 +1,4 @@
-import { type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
+import type { EventRecorder, KubeClient, Lister } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
 import { objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
