@@ -20,7 +20,7 @@ const endpoint = (key: string, bytes: number) => demand("DNSEndpoint", key, [byt
 /** Also checks that the order of the demands makes no difference. */
 function refused(...demands: Demand[]): string[] {
   const [forwards, backwards] = [demands, demands.toReversed()].map((each) =>
-    [...allocate(each, limits)]
+    [...allocate(each, limits).refusals]
       .map(
         ([{ namespace, name }, { limit, grantedBytes }]) => `${namespace}/${name} ${limit} ${grantedBytes}`,
       )
@@ -47,7 +47,7 @@ test("a DNSEndpoint gets what is left of its namespace's share, after the older 
 test("one namespace's DNSEndpoints do not block new hosts while the caches take part of the total", () => {
   const demands = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
   assert.deepEqual(
-    [...allocate(demands, limits, 30)],
+    [...allocate(demands, limits, 30).refusals],
     [[demands[1], { limit: "totalBytes", grantedBytes: 25 }]],
   );
 });

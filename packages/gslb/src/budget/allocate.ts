@@ -33,6 +33,12 @@ export interface Refusal {
   readonly grantedBytes: number;
 }
 
+export interface Allocation {
+  readonly refusals: ReadonlyMap<Demand, Refusal>;
+  /** The demands whose turn came before the first one that the total had no room for. */
+  readonly uncontested: ReadonlySet<Demand>;
+}
+
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
 
@@ -63,7 +69,7 @@ export function allocate(
   demands: readonly Demand[],
   limits: BudgetLimits,
   cacheBytes = 0,
-): ReadonlyMap<Demand, Refusal> {
+): Allocation {
   const reduced = reducedHolders(demands, heldCeiling * limits.totalBytes);
   const heldBytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   const used = sumByNamespace(demands, heldBytesOf);
@@ -86,6 +92,8 @@ export function allocate(
     });
 
   const refusals = new Map<Demand, Refusal>();
+  const uncontested = new Set<Demand>();
+  let hasAllFitted = true;
   const dominantBytes = dominantBytesOf(limits, cacheBytes);
   const rankOf = ({ demand: { kind }, level }: Request): number =>
     kind === "DNSEndpoint" && level > dominantBytes ? kindOrder.length : kindOrder.indexOf(kind);
@@ -95,11 +103,13 @@ export function allocate(
     const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;
     const fits = wantedBytes <= Math.max(0, freeBytes + replacedBytes);
     if (fits) freeBytes += replacedBytes;
+    hasAllFitted &&= fits;
+    if (hasAllFitted) uncontested.add(demand);
     const refusal = fits ? byShare : refusalFor(demand, heldBytes, [["totalBytes", freeBytes]]);
     freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
     if (refusal !== undefined) refusals.set(demand, refusal);
   }
-  return refusals;
+  return { refusals, uncontested };
 }
 
 /** The limits for tenants do not apply to a zone, whose hosts may come from many namespaces of the peers. */

@@ -154,6 +154,27 @@ test("at a full budget, Gslbs that are admitted and served in the order of their
   assert.equal(counts.visits, 0);
 });
 
+test("at a full budget, Gslbs that were admitted before the first refusal can be served in any order", () => {
+  const { ledger, counts, gslb } = countingLedger();
+  const added = Array.from({ length: 180 }, (_, at) => gslb(1 + at, 10, `team${at % 3}`));
+  for (const demand of added) ledger.record(demand);
+  const admitted = added.filter((demand) => ledger.request(demand) === undefined);
+  assert.equal(admitted.length, 150);
+  counts.visits = 0;
+  for (const demand of admitted.toReversed())
+    for (const heldBytes of [0, 10]) assert.equal(ledger.request({ ...demand, heldBytes }), undefined);
+  assert.equal(counts.visits, 0);
+});
+
+test("served hosts that take a namespace past its limit can change which of its objects come first", () => {
+  const { ledger, gslb } = countingLedger();
+  ledger.record({ ...gslb(1, 900, "a"), heldBytes: 900 });
+  assert.equal(ledger.request(gslb(2, 800, "b"))?.limit, "total");
+  assert.equal(ledger.request(gslb(3, 250, "b"))?.limit, "namespace");
+  ledger.request({ ...gslb(4, 210, "b"), heldBytes: 210 });
+  assert.equal(ledger.request(gslb(5, 200, "tenant"))?.limit, "total");
+});
+
 test("a request gets what a new allocation would grant, whatever came before it", () => {
   const limits = { totalBytes: 100, namespaceBytes: 90, objectBytes: 60, hasDefaultLimits: true };
   const { runtime } = testApi({ types: [] });
@@ -181,7 +202,7 @@ test("a request gets what a new allocation would grant, whatever came before it"
           ? bytes
           : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
         const demand = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
-        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).get(demand);
+        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).refusals.get(demand);
         assert.equal(ledger.request(demand)?.grantedBytes, expected?.grantedBytes);
       }
     }

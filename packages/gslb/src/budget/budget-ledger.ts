@@ -173,6 +173,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     const unheldBytes = this.bytesForRecords - this.#heldBytes;
     if (demand === undefined || this.#refused.has(id) || !this.#grants?.update(before, demand, unheldBytes))
       this.#grants = undefined;
+    // Served hosts grow even past a limit, which displaces granted objects and can make room for refused ones.
+    else if (demand.heldBytes > (before?.bytes ?? 0) && !this.#fits(demand, this.#grants.bytes))
+      this.#grants = undefined;
     // The `replacedBytes` of a refused Gslb may have grown, and only a new request updates them.
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
       for (const [other, { object }] of this.#refused)
@@ -214,7 +217,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
     const demands = [...this.#demands.values()];
-    const refusals = allocate(demands, this.#limits, this.#cacheBytes);
+    const allocation = allocate(demands, this.#limits, this.#cacheBytes);
+    const { refusals } = allocation;
     for (const [id, { object }] of this.#refused) {
       const demand = this.#demands.get(id);
       if (demand !== undefined && refusals.has(demand)) continue;
@@ -225,7 +229,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     }
     this.#blocked.clear();
     const dominantBytes = dominantBytesOf(this.#limits, this.#cacheBytes);
-    this.#grants = refusals.size > 0 ? new Grants(demands, refusals, dominantBytes) : undefined;
+    this.#grants = refusals.size > 0 ? new Grants(demands, allocation, dominantBytes) : undefined;
     for (const [id, demand] of this.#demands) {
       const refusal = refusals.get(demand);
       if (refusal === undefined) continue;

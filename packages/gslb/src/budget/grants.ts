@@ -1,5 +1,5 @@
 import { getOrInsert } from "@meridian/runtime/internal";
-import { byAge, type Demand, type Refusal } from "./allocate.ts";
+import { byAge, type Allocation, type Demand, type Refusal } from "./allocate.ts";
 import { ByteTotals } from "./byte-totals.ts";
 
 /**
@@ -11,12 +11,14 @@ export class Grants {
   /** The least memory that would change the grant of a refused object, if it became free. */
   readonly #leastWantedBytes: number = Infinity;
   readonly #dominantBytes: number;
+  readonly #uncontested: Allocation["uncontested"];
   /** By namespace, the Gslbs whose new hosts are granted and not yet served, oldest first. */
   readonly #unserved = new Map<string, Demand[]>();
   readonly #namespacesWithEndpoints = new Set<string>();
 
   /** @param dominantBytes see `dominantBytesOf` */
-  constructor(demands: readonly Demand[], refusals: ReadonlyMap<Demand, Refusal>, dominantBytes: number) {
+  constructor(demands: readonly Demand[], { refusals, uncontested }: Allocation, dominantBytes: number) {
+    this.#uncontested = uncontested;
     this.#dominantBytes = dominantBytes;
     for (const demand of demands) {
       const { kind, namespace, bytes, heldBytes } = demand;
@@ -64,9 +66,11 @@ export class Grants {
     const unserved = this.#unservedIn(namespace);
     if (kind !== "Gslb") return unserved.length === 0;
     if (bytes === heldBytes && bytes === before?.bytes) {
-      // Its hosts are served now, which moves only the older Gslbs.
-      const oldest = movesAll ? unserved.shift() : before;
-      return oldest === before;
+      if (!movesAll) return true;
+      // Its hosts are served now, which moves the older Gslbs back, but not past its own place.
+      const index = unserved.indexOf(before);
+      unserved.splice(index, 1);
+      return index === 0 || (index > 0 && this.#uncontested.has(before));
     }
     const isLast = unserved.length === 0 || (!movesAll && byAge(unserved.at(-1)!, demand) < 0);
     if (bytes > heldBytes) unserved.push(demand);

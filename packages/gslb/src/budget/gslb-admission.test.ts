@@ -87,7 +87,7 @@ test("a Gslb whose new health check exceeds the budget does not evict the hosts 
       },
     });
   const totalBytes = 100 * 2 ** 20;
-  const refusals = allocate(demands, {
+  const { refusals } = allocate(demands, {
     totalBytes,
     namespaceBytes: totalBytes,
     objectBytes: totalBytes,
