@@ -28,6 +28,11 @@ const namespaceShare = 0.9;
 const cacheShare = 0.2;
 const peerShare = 0.4;
 
+/** The default of `BudgetConfig.peerBytes` under this memory limit. */
+export function defaultPeerBytes(memoryBytes: number): number {
+  return peerShare * Math.max(memoryBytes - baseBytes, usableBytesMin);
+}
+
 export function mebibytesText(bytes: number): string {
   return `${Number((bytes / mebibyte).toFixed(1))} MiB`;
 }
@@ -60,7 +65,7 @@ export function parseBudgetConfig(
     namespaceBytes,
     objectBytes: setting("MERIDIAN_BUDGET_OBJECT_MIB", namespaceBytes),
     cacheBytes: setting("MERIDIAN_BUDGET_CACHE_MIB", cacheShare * usableBytes),
-    peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", peerShare * usableBytes),
+    peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", defaultPeerBytes(memoryBytes)),
   };
   const hasDefaultLimits = !["MIB", "NAMESPACE_MIB", "OBJECT_MIB"].some((name) =>
     reader.isSet(`MERIDIAN_BUDGET_${name}`),

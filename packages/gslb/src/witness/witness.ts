@@ -9,6 +9,7 @@ import {
 } from "@meridian/dns";
 import { ClosingStack, type Endpoint, type Runtime } from "@meridian/runtime";
 import { HealthChecks } from "../checks/health-checks.ts";
+import { defaultPeerBytes } from "../config/budget-config.ts";
 import { defaultPeerTimeouts } from "../config/peer-timeouts.ts";
 import { OutsideChecks } from "../outside/outside-checks.ts";
 import { PeerMemory } from "../peers/peer-memory.ts";
@@ -27,6 +28,8 @@ export interface WitnessOptions {
   readonly listen: readonly Endpoint[];
   /** The source address of queries to the clusters. Default: chosen by the kernel. */
   readonly from?: string | undefined;
+  /** The process's memory limit. A large one raises the limits on the clusters' zones. */
+  readonly memoryBytes?: number;
 }
 
 /** A running witness. Disposing it stops it. */
@@ -40,7 +43,7 @@ export interface Witness extends AsyncDisposable {
 const heartbeatMs = 500;
 /** The most that a cluster can announce. Each cluster applies its own setting to what the witness relays. */
 const restartWindowSeconds = 300;
-const viewBytesMax = 64 * 2 ** 20;
+const peerBytesMin = 64 * 2 ** 20;
 /** No geo tag has a space, so no cluster is mistaken for the witness itself. */
 const self = "this witness";
 
@@ -52,7 +55,7 @@ const self = "this witness";
  */
 export async function startWitness(
   runtime: Runtime,
-  { config, keys, listen, from }: WitnessOptions,
+  { config, keys, listen, from, memoryBytes = 0 }: WitnessOptions,
 ): Promise<Witness> {
   const { clock, random, log } = runtime;
   const closing = new ClosingStack();
@@ -74,10 +77,10 @@ export async function startWitness(
     heartbeatMs,
     restartWindowSeconds,
     requiresAuthentication: true,
-    memory: new PeerMemory(viewBytesMax),
+    memory: new PeerMemory(Math.max(peerBytesMin, defaultPeerBytes(memoryBytes))),
     oversizedAdvice: {
       effect: "the cluster is not relayed",
-      remedy: "remove hosts or records from the cluster; the witness's limits are fixed",
+      remedy: "raise the witness's memory limit, or remove hosts or records from the cluster",
     },
     // No host is tracked, so there is nothing to persist.
     views: new PeerViews(clock, { get: () => undefined, set: () => {} }),

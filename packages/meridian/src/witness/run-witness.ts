@@ -13,6 +13,7 @@ import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
+import { memoryLimitBytes } from "../operator/heap-tuning.ts";
 import { pinoLogger } from "../pino-logger.ts";
 
 interface Settings {
@@ -35,6 +36,7 @@ export async function runWitness(
     config,
     keys,
     listen: await expandWildcards(runtime.network, listen),
+    memoryBytes: memoryLimitBytes(),
   });
   log.info("the witness is listening", {
     at: witness.listening.map(formatEndpoint),
