@@ -130,9 +130,10 @@ export class PeerSession {
     return this.#transfer.view;
   }
 
-  /** See `ViewMemory.reserveRelayed`. */
-  reserveRelayed(): boolean {
+  /** See `ViewMemory.reserveRelayed`. @param evict drops another relayed zone, or returns false if there is none to drop */
+  reserveRelayed(evict: () => boolean): boolean {
     const fits = this.#transfer.memory?.reserveRelayed() ?? true;
+    if (!fits && evict()) return this.reserveRelayed(evict);
     this.#log.logRelayedZone(fits);
     return fits;
   }

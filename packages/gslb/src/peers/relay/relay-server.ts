@@ -1,6 +1,5 @@
 import type { RequestInterceptor } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import type { ViewMemory } from "../peer-memory.ts";
 import { servePrivateZones } from "../private-zones.ts";
 import { RecordSlices } from "../record-slices.ts";
 import type { TransferredView } from "../transferred-view.ts";
@@ -8,12 +7,14 @@ import { relayLabelPrefix, relayOrigin, reportSections, type RelayReport } from 
 import { RelayedZone } from "./relayed-zone.ts";
 
 /** The parts of a `PeerSession` that a relay reads. */
-export interface RelayedSession extends Pick<ViewMemory, "reserveRelayed" | "releaseRelayed"> {
+export interface RelayedSession {
   readonly zone: string;
   readonly geoTag: string;
   readonly transferredView: TransferredView;
   /** `undefined` unless the view is kept current by direct contact. A relayed view is never relayed again. */
   readonly relayReport: RelayReport | undefined;
+  reserveRelayed(evict: () => boolean): boolean;
+  releaseRelayed(): void;
 }
 
 export interface RelayServerOptions {
@@ -25,13 +26,17 @@ export interface RelayServerOptions {
 
 interface HeldZone {
   readonly zone: RelayedZone;
-  readonly cancelDrop: () => void;
+  readonly drop: () => void;
+  /** From when it may be evicted, in monotonic milliseconds. */
+  idleAtMs: number;
   /** The latest update, which the next one waits for. */
   readonly updated: Promise<void>;
 }
 
 /** A relayed zone is dropped when it has not been transferred for this long. */
 const unusedMs = 300_000;
+/** After this time without a transfer, it is evicted if another needs its memory. Its next transfer is then an AXFR. */
+const idleMs = 5_000;
 /** A large update gets longer slices after this time, because a cluster is waiting for it. */
 const updateDueMs = 250;
 
@@ -43,6 +48,7 @@ export class RelayServer implements Disposable {
   /** For `Authority.onSignedQuery`. */
   readonly intercept: RequestInterceptor;
   readonly #options: RelayServerOptions;
+  /** The least recently transferred zone is first. */
   readonly #zones = new Map<string, HeldZone>();
 
   constructor(options: RelayServerOptions) {
@@ -64,8 +70,7 @@ export class RelayServer implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const { cancelDrop } of this.#zones.values()) cancelDrop();
-    this.#zones.clear();
+    for (const { drop } of this.#zones.values()) drop();
   }
 
   #session(origin: string): RelayedSession | undefined {
@@ -79,12 +84,13 @@ export class RelayServer implements Disposable {
     const session = this.#session(origin);
     if (session?.relayReport === undefined) return;
     const known = this.#zones.get(origin);
-    known?.cancelDrop();
+    known?.drop();
+    if (!session.reserveRelayed(() => this.#evict())) return;
     const drop = (): void => {
+      cancelDrop();
       this.#zones.delete(origin);
       session.releaseRelayed();
     };
-    if (!session.reserveRelayed()) return drop();
     const zone = known?.zone ?? new RelayedZone(origin, session.zone);
     const cancelDrop = clock.after(unusedMs, drop);
     const update = async (): Promise<void> => {
@@ -92,7 +98,16 @@ export class RelayServer implements Disposable {
       if (report) await new RecordSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));
     };
     const updated = known?.updated.then(update, update) ?? update();
-    this.#zones.set(origin, { zone, cancelDrop, updated });
-    await updated;
+    const held = { zone, drop, updated, idleAtMs: Infinity };
+    this.#zones.set(origin, held);
+    await updated.finally(() => (held.idleAtMs = clock.monotonicMs() + idleMs));
+  }
+
+  /** @returns false if no zone is idle */
+  #evict(): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    const idle = [...this.#zones.values()].find(({ idleAtMs }) => idleAtMs <= nowMs);
+    idle?.drop();
+    return idle !== undefined;
   }
 }

@@ -460,3 +460,23 @@ test("a relayed zone counts in the memory of all peers, and is dropped if it out
   await fleet.advance(60_000);
   assert.equal(fleet.seen("eu", "us"), "fresh 192.0.2.20");
 });
+
+test("a relay evicts an idle zone for one that does not fit, but not one that was just transferred", async () => {
+  const fleet = await RelayFleet.open(four, { members: { za: { memory: new PeerMemory(2 ** 20) } } });
+  const text = `"${"x".repeat(250)}" `.repeat(200).trim();
+  const name = metadataName("a", zoneName);
+  for (const tag of ["eu", "us", "cz"])
+    fleet.setInView(tag, name, [{ name, type: "TXT", ttl: 0, data: [text] }]);
+  await fleet.advance(4_000);
+  const primaries = [{ address: fleet.at("za").address, port: 53, key: fleetKey() }];
+  const transfer = async (tag: string): Promise<string> => {
+    const request = { zone: relayOrigin(tag, zoneName), primaries };
+    return (await fleet.simulation.complete(fleet.at("eu").transfers.fetchZone(request))).kind;
+  };
+  assert.deepEqual([await transfer("us"), await transfer("cz")], ["whole", "refused"]);
+  for (const tag of ["cz", "us"]) {
+    await fleet.advance(5_000);
+    assert.deepEqual([await transfer(tag), fleet.at("za").relay.zoneCount], ["whole", 1]);
+  }
+  assert.equal(fleet.logs.filter((line) => line.includes("is not relayed")).length, 1);
+});
