@@ -6,10 +6,8 @@ import { referenceTarget } from "../references/reference-target.ts";
 import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "../resources/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating, typeOfGslb } from "../resources/legacy-gslb.ts";
-import { throwIfTruncated } from "../resources/truncated-maps.ts";
 import { isWriteRejected } from "../status/api-errors.ts";
 import { shortText } from "../text/short-text.ts";
-import { rejectedBy } from "../text/stored-messages.ts";
 
 export interface IngressCache {
   readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };
@@ -44,7 +42,6 @@ export async function writeEmbeddedIngress(
     isEmbeddedBy(current, gslb) ? withEmbeddedSpec(adopted(current, gslb), desired) : current;
   if (stored !== undefined && mutate(stored) === stored) return undefined;
   try {
-    throwIfTruncated(stored);
     if (stored === undefined) options.log.info("Creating a new Ingress", { ingress: key });
     await createOrUpdate<Ingress>(options.client, ingressType, {
       desired,
@@ -55,7 +52,7 @@ export async function writeEmbeddedIngress(
     return undefined;
   } catch (error) {
     if (!isWriteRejected(error)) throw error;
-    const message = `${rejectedBy(error.message)} rejected the Ingress generated from spec.ingress: ${error.status.message ?? error.message}`;
+    const message = `the API server rejected the Ingress generated from spec.ingress: ${error.status.message ?? error.message}`;
     return { kind: "failed", reason: "InvalidReference", message: shortText(message), gone: false };
   }
 }

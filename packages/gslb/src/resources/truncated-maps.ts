@@ -12,7 +12,8 @@ export function truncationOf(object: KubeObject | undefined): string | undefined
 }
 
 /**
- * Refuses a write that would lose the omitted entries. Reading the whole object first would delay other namespaces.
+ * Refuses a write that would lose the omitted entries. Reading the whole object first would delay other namespaces, so
+ * that is done only for writes that DNS answers depend on.
  *
  * @throws StatusError, which callers report like any other rejected write
  */
