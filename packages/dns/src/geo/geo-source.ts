@@ -14,8 +14,11 @@ export interface WatchedFile {
    * Rejects if the file cannot be checked.
    */
   stamp(): Promise<string | undefined>;
-  /** `isText` asks for the size limit of input files, which a GeoIP database may exceed. */
-  read(options?: { readonly isText: boolean }): Promise<Uint8Array>;
+  /**
+   * `isText` asks for the size limit of input files, which a GeoIP database may exceed. `heldBytes` is the size of the
+   * previous version, which stays in memory while this one loads.
+   */
+  read(options?: { readonly isText: boolean; readonly heldBytes?: number }): Promise<Uint8Array>;
 }
 
 /** The input files and callbacks of a {@link GeoSource}. */
@@ -135,7 +138,8 @@ export class GeoSource {
   /** Checks the files and reloads those that changed. Rejects only if a callback throws. */
   async refresh(): Promise<void> {
     const mapBytes = await this.#mapFile?.changed({ isText: true });
-    const databaseBytes = await this.#databaseFile?.changed({ isText: false });
+    const heldBytes = this.#database?.byteLength ?? 0;
+    const databaseBytes = await this.#databaseFile?.changed({ isText: false, heldBytes });
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
     if ((hasNewMap || this.#mustPublish) && !hasNewDatabase) await this.#compileWithLastGood();
@@ -254,7 +258,7 @@ class ChangingFile {
   }
 
   /** Returns the content if it has changed since the last call. */
-  async changed(options: { readonly isText: boolean }): Promise<Uint8Array | undefined> {
+  async changed(options: Parameters<WatchedFile["read"]>[0]): Promise<Uint8Array | undefined> {
     try {
       const before = await this.#file.stamp();
       this.isMissing = before === undefined;

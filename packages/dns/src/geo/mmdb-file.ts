@@ -60,6 +60,10 @@ export class MmdbFile {
       throw corrupt(`the file is too short for a search tree of ${this.nodeCount} nodes`);
   }
 
+  get byteLength(): number {
+    return this.#bytes.length;
+  }
+
   /**
    * Returns a node's child for one address bit. A value below `nodeCount` is a node, `nodeCount` means no data, and a
    * larger value is a record (see `recordAt`).

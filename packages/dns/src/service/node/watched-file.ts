@@ -11,7 +11,6 @@ const processMiB = 64;
  * as changed whatever its timestamps. Mounted ConfigMaps and Secrets are updated that way.
  */
 export function watchedFile(path: string): WatchedFile {
-  let isReload = false;
   return {
     path,
     async stamp() {
@@ -27,11 +26,9 @@ export function watchedFile(path: string): WatchedFile {
       const stats = await stat(path);
       // A GeoIP database may exceed the limit for input files, but a device may never end.
       if (options?.isText === true || !stats.isFile()) return readInputFile(path);
-      // A reload holds two versions.
-      const neededMiB = processMiB + Math.floor(((isReload ? 2 : 1) * stats.size) / 2 ** 20);
+      const neededMiB = processMiB + Math.floor(((options?.heldBytes ?? 0) + stats.size) / 2 ** 20);
       if (neededMiB > Math.max(processMiB, (process.constrainedMemory() || Infinity) / 2 ** 20))
         throw new RangeError(`a file of this size needs a memory limit of at least ${neededMiB} MiB`);
-      isReload = true;
       return readFile(path);
     },
   };
