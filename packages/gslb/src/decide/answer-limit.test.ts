@@ -10,7 +10,8 @@ import { recordsMax } from "./answer-limit.ts";
 import type { Deferral } from "./decision.ts";
 import { decidedRecords } from "./host-records.ts";
 import { defaultPolicy, planPeerOnlyHost } from "./peer-only-host.ts";
-import { decide } from "./strategy.ts";
+import { publishable } from "./safeguards.ts";
+import { answeredTargets, decide } from "./strategy.ts";
 import { fallbackOf } from "./traffic/all-down.ts";
 
 const addresses = (family: AddressFamily, network: number, length: number): string[] =>
@@ -66,6 +67,29 @@ for (const family of addressFamilies) {
       views.push(peer("eu", result.hosts[0]!.published[family]));
       const other = planPeerOnlyHost({ host, policy: undefined, geoTag: "cz", views, stored: [], now });
       assert.deepEqual(served(other.records), answer);
+    }
+  });
+
+  test(`a draining cluster with unpublished ${family} records gives the same answer as its peer`, () => {
+    for (const hasInternalAnswers of [false, true]) {
+      const strategy = { type: "roundRobin", hasInternalAnswers } as const;
+      // The private addresses sort first, and must not displace the public ones.
+      const eu = { ...noTargets, [family]: [...addresses(family, 2, 5_000), ...addresses(family, 10, 2)] };
+      const published = publishable(eu, strategy, "eu")[family];
+      const us = { ...noTargets, [family]: published.slice(0, 2) };
+      const answers = (["eu", "us"] as const).map((self) => {
+        const decision = decide({
+          strategy,
+          self,
+          local: { healthy: true, targets: { eu, us }[self] },
+          peers: [peer("eu", published), peer("us", us[family])],
+          splitBrainThresholdSeconds: 0,
+          deferrals: [{ geoTag: "eu", rule: "Drained", text: "", share: 50 }],
+          now,
+        });
+        return answeredTargets(decision)[family].toSorted();
+      });
+      assert.deepEqual(answers, [published, published]);
     }
   });
 

@@ -1,6 +1,9 @@
 import {
   addressFamilies,
+  addressesOf,
+  filterTargets,
   isPrivateAddress,
+  publicTargets,
   type AddressFamily,
   type FamilyTargets,
 } from "../names/address-family.ts";
@@ -16,6 +19,13 @@ export function limitTargets(targets: FamilyTargets): FamilyTargets {
     if (targets[family].length > recordsMax[family])
       kept = { ...kept, [family]: targets[family].toSorted().slice(0, recordsMax[family]) };
   return kept;
+}
+
+/** Removes the public addresses that `limitTargets` keeps from being published. */
+export function limitPublicTargets(targets: FamilyTargets): FamilyTargets {
+  if (addressFamilies.every((family) => targets[family].length <= recordsMax[family])) return targets;
+  const published = new Set(addressesOf(limitTargets(publicTargets(targets))));
+  return filterTargets(targets, (address) => published.has(address) || isPrivateAddress(address));
 }
 
 /** Which of one cluster's addresses internal clients get. */

@@ -1,5 +1,6 @@
 import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "../names/address-family.ts";
 import { isEligible, onlyClustersAnnotation } from "../policy/only-clusters.ts";
+import { limitPublicTargets, limitTargets } from "./answer-limit.ts";
 import { usableTargets, viewAt, type PeerView } from "./peer-view.ts";
 import type { DecideInput, Deferral, LocalTargets, ReasonRule } from "./decision.ts";
 
@@ -25,7 +26,9 @@ export function candidatesOf(input: DecideInput): Candidate[] {
     views.push(viewAt(view, threshold, now));
     byTag.set(view.geoTag, views);
   }
-  const candidates = [localCandidate(self, input.local)];
+  // Peers decide from the addresses that this cluster can publish, so it must do the same.
+  const limit = input.strategy.hasInternalAnswers === true ? limitPublicTargets : limitTargets;
+  const candidates = [localCandidate(self, { ...input.local, targets: limit(input.local.targets) })];
   for (const [geoTag, views] of byTag) candidates.push(peerCandidate(geoTag, views));
   return candidates
     .map((each) =>
