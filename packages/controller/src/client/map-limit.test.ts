@@ -8,7 +8,7 @@ import { createOrUpdate } from "../writing/create-or-update.ts";
 import { limitMaps, truncatedMapOf } from "./map-limit.ts";
 import { readingOf } from "./object-reading.ts";
 
-const mapLimit = { entriesMax: 2, neededKeys: /x\d/ };
+const mapLimit = { entriesMax: 2, neededKeys: /x\d/, requiredKeys: /z9/ };
 const metadata = { namespace: "demo", name: "a", uid: "u-1" };
 const mapOf = (keys: string) => Object.fromEntries(keys.split(" ").map((key) => [key, "v"]));
 
@@ -29,6 +29,11 @@ test("a map keeps its first entries and a limited number of needed ones, with or
       spec: { list: [1, 2, { map: mapOf("a b x1 x2") }] },
       truncatedMap: "spec.list[2].map",
     });
+});
+
+test("needed entries do not displace a required one", () => {
+  const { spec } = limited({ metadata, spec: { map: mapOf("a b x1 x2 x3 z8 z9 z90") } });
+  assert.deepEqual(spec, { map: mapOf("a b x1 x2 z9") });
 });
 
 test("the status, managed fields and needed entries do not count as a truncation", () => {

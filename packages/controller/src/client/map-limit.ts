@@ -7,6 +7,8 @@ export interface MapLimit {
   readonly entriesMax: number;
   /** Up to `entriesMax` further entries are kept if their whole key matches. Its flags are ignored. */
   readonly neededKeys: RegExp;
+  /** Like `neededKeys`, but other entries cannot displace these. It must match only a fixed set of keys. */
+  readonly requiredKeys?: RegExp;
 }
 
 /** Bytes to remove. */
@@ -69,6 +71,9 @@ function findExcess(
   const removed: Range[] = [];
   const parents: Container[] = [];
   const isNeeded = keyMatcher(json, limit.neededKeys);
+  const isRequired = limit.requiredKeys && keyMatcher(json, limit.requiredKeys);
+  const isKept = (keyAt: number, keptCount: number): boolean =>
+    (keptCount < limit.entriesMax && isNeeded(keyAt)) || isRequired?.(keyAt) === true;
   let container: Container | undefined = { isObject: true, commas: 0, keyAt: 0 };
   let path: string | undefined;
   let stringAt = 0;
@@ -84,7 +89,7 @@ function findExcess(
     } else if (byte === comma) {
       // The first two levels hold the object's identity.
       if (++container.commas !== limit.entriesMax || !container.isObject || parents.length < 2) continue;
-      const excess = unneededEntries(json, at - 1, { isNeeded, neededMax: limit.entriesMax });
+      const excess = unneededEntries(json, at - 1, isKept);
       if (excess.ranges.length > 0) path ??= pathOf(json, parents);
       removed.push(...excess.ranges);
       at = excess.end;
@@ -123,7 +128,7 @@ function keyMatcher(json: Buffer, { source }: RegExp): (keyAt: number) => boolea
 function unneededEntries(
   json: Buffer,
   commaAt: number,
-  { isNeeded, neededMax }: { readonly isNeeded: (keyAt: number) => boolean; readonly neededMax: number },
+  isKept: (keyAt: number, keptCount: number) => boolean,
 ): { readonly ranges: readonly Range[]; readonly end: number } {
   const ranges: Range[] = [];
   let keptUntil = commaAt;
@@ -133,7 +138,7 @@ function unneededEntries(
     const valueAt = keyEnd === unsure ? unsure : skipToValue(json, keyEnd - 1);
     const end = valueAt === unsure ? unsure : skipValue(json, valueAt);
     if (end === unsure) return { ranges: [], end };
-    if (ranges.length < neededMax && isNeeded(keyAt)) {
+    if (isKept(keyAt, ranges.length)) {
       ranges.push([keptUntil, at]);
       keptUntil = end;
     }

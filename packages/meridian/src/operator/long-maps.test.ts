@@ -71,3 +71,12 @@ for (const type of [ingressType, dnsEndpointType])
     await fleet.pass(120_000);
     assert.deepEqual([served(), (await get(type)).metadata.resourceVersion], [["a"], after.resourceVersion]);
   });
+
+for (const prefix of ["k8gb.io/a", "meridian/a"])
+  test(`annotations that start with ${prefix} do not displace a policy annotation`, async () => {
+    const { patch, served } = await open();
+    await patch(gslbType, { metadata: { annotations: { ...longMap("a"), ...longMap(prefix) } } });
+    assert.deepEqual(served(), ["a", "b"]);
+    await patch(gslbType, { metadata: { annotations: { "meridian/only-clusters": "us" } } });
+    assert.deepEqual(served(), []);
+  });

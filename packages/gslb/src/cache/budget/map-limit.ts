@@ -1,9 +1,9 @@
 import type { MapLimit } from "@meridian/controller";
 import { reconciledAnnotations } from "../../policy/known-annotations.ts";
-import { adoptedAnnotation } from "../../resources/gslb-annotations.ts";
+import { adoptedAnnotation, k8gbAnnotations, managedByLabel } from "../../resources/gslb-annotations.ts";
 import { mapEntriesMax } from "../../resources/truncated-maps.ts";
 
-/** The other labels and annotations that the operator reads start with these. The last two are labels of DNS records. */
+/** The other labels and annotations that the operator reads start with these. The last five are labels of DNS records. */
 const prefixes = [
   "k8gb.",
   "app.k8gb.io/",
@@ -14,7 +14,11 @@ const prefixes = [
   "traefik.ingress.",
   "cert-manager.io/",
   "acme.cert-manager.io/",
+  "meridian/",
+  "all-down",
+  "failback-",
   "meridian-",
+  "recovered-",
   "weight-",
 ];
 
@@ -25,7 +29,12 @@ const prefixes = [
  */
 export function mapLimitFor(geoTags: readonly string[]): MapLimit {
   // `app` is the usual key of a selector, and `strategy` is a label of DNS records.
-  const keys = [...reconciledAnnotations, adoptedAnnotation, "app", "strategy", ...geoTags];
+  const labels = [managedByLabel, "app", "strategy"];
+  const keys = [...reconciledAnnotations, ...k8gbAnnotations, adoptedAnnotation, ...labels, ...geoTags];
   const anyOf = (texts: readonly string[]): string => texts.join("|").replaceAll(".", "\\.");
-  return { entriesMax: mapEntriesMax, neededKeys: new RegExp(`${anyOf(keys)}|(?:${anyOf(prefixes)})[^"]*`) };
+  return {
+    entriesMax: mapEntriesMax,
+    neededKeys: new RegExp(`(?:${anyOf(prefixes)})[^"]*`),
+    requiredKeys: new RegExp(anyOf(keys)),
+  };
 }
