@@ -140,7 +140,8 @@ export interface HttpServerOptions {
   readonly streamsMax?: number;
   /**
    * Limit on the memory of all open requests and their unsent responses, except streamed responses. Above it, the
-   * connection that holds the most is closed. Default: 256 MiB, or four times `bodyBytesMax` if that is more.
+   * connection that holds the most is closed. A response counts as at most 4 MiB, so larger ones can exceed the limit.
+   * Default: 256 MiB, or four times `bodyBytesMax` if that is more.
    */
   readonly bufferedBytesMax?: number;
   /** Timeout for receiving a complete request. Default 120,000. */
