@@ -1,8 +1,8 @@
 import type { PeerLinkState } from "../src/state/cluster-state.ts";
 import { groupBy } from "../src/text/group-by.ts";
-import { oversizedPeerEffect, oversizedPeerRemedy } from "../src/text/oversized-peer.ts";
+import { oversizedPeerEffect } from "../src/text/oversized-peer.ts";
 import { listed } from "../src/text/phrases.ts";
-import { transferRemedy } from "../src/text/transfer-remedy.ts";
+import { oversizedPeerRemedy, transferRemedy } from "../src/text/transfer-remedy.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
 

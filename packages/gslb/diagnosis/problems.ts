@@ -4,7 +4,12 @@ import { minReadyAnnotation } from "../src/resources/gslb-annotations.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { counted } from "../src/text/phrases.ts";
-import { differenceIn, isMapTruncation, isTooLarge } from "../src/text/stored-messages.ts";
+import {
+  differenceIn,
+  fewerAddressesText,
+  isMapTruncation,
+  isTooLarge,
+} from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
@@ -226,7 +231,7 @@ function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> 
 
 /** The key in `gslbRemedies`. Some reasons have several causes. */
 function causeOf(reason: string, message: string): string {
-  if (reason === "RecordRefused" && message.includes("expose fewer addresses")) return "TooManyAddresses";
+  if (reason === "RecordRefused" && message.includes(fewerAddressesText)) return "TooManyAddresses";
   if (isMapTruncation(message)) return "LongMap";
   return reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
 }

@@ -1,6 +1,7 @@
 import { DnsError, type StartMeter } from "@meridian/dns";
 import type { BudgetReading, SubLimit } from "../resources/budget-reading.ts";
 import { counted } from "../text/phrases.ts";
+import { fixedLimitText } from "../text/stored-messages.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
 
@@ -165,9 +166,9 @@ export class PeerMemory {
 
 function setProblem({ largest = setMax }: ViewSize): string | undefined {
   if (largest.addresses > setMax.addresses)
-    return `one of its address record sets exceeds the fixed limit of ${counted(setMax.addresses, "record")}`;
+    return `one of its address record sets exceeds the ${fixedLimitText} of ${counted(setMax.addresses, "record")}`;
   return largest.characters > setMax.characters
-    ? `one of its TXT record sets exceeds the fixed limit of ${counted(setMax.characters, "character")}`
+    ? `one of its TXT record sets exceeds the ${fixedLimitText} of ${counted(setMax.characters, "character")}`
     : undefined;
 }
 

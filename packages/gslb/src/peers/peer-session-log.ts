@@ -1,5 +1,6 @@
 import { formatEndpoint, type Runtime } from "@meridian/runtime";
-import { oversizedPeerEffect, oversizedPeerRemedy } from "../text/oversized-peer.ts";
+import { oversizedPeerEffect } from "../text/oversized-peer.ts";
+import { oversizedPeerRemedy } from "../text/transfer-remedy.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import { relayOf, type PeerSessionInput, type PeerSessionState } from "./peer-session-state.ts";
 import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";

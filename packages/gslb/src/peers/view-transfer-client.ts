@@ -13,7 +13,7 @@ import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { stalledTransferText } from "../text/transfer-remedy.ts";
+import { stalledTransferText } from "../text/stored-messages.ts";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { isSameServer } from "./peer-session-state.ts";

@@ -1,5 +1,6 @@
 import { truncatedMapOf } from "@meridian/controller";
 import { objectKey, badRequest, type KubeObject } from "@meridian/kube";
+import { mapTruncationText } from "../text/stored-messages.ts";
 
 /** The entries of each map that an informer caches. The weight labels of a full record set fit. */
 export const mapEntriesMax = 5_000;
@@ -8,7 +9,7 @@ export const mapEntriesMax = 5_000;
 export function truncationOf(object: KubeObject | undefined): string | undefined {
   const path = truncatedMapOf(object);
   if (object === undefined || path === undefined) return undefined;
-  return `${path} of ${object.kind} ${objectKey(object.metadata)} has over ${mapEntriesMax} entries, and the operator ignores the rest; remove the unused ones`;
+  return `${path} of ${object.kind} ${objectKey(object.metadata)} has over ${mapEntriesMax} ${mapTruncationText}; remove the unused ones`;
 }
 
 /**

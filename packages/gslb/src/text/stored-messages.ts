@@ -3,6 +3,12 @@ import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
 // and released versions write and read that text, so its wording must not change.
 
+/** Parts of messages that select a remedy. Their writers and readers share them. */
+export const fixedLimitText = "fixed limit";
+export const stalledTransferText = "transfers do not return serial";
+export const fewerAddressesText = "expose fewer addresses";
+export const mapTruncationText = "entries, and the operator ignores the rest";
+
 /** The permissions that a `MissingPermissions` Event lists. */
 export function permissionsIn(message: string | undefined): readonly string[] {
   return message?.replace(/^[^:]*: /, "").split(", ") ?? [];
@@ -62,7 +68,7 @@ export function isTooLarge(message = ""): boolean {
 
 /** Whether a message includes a result of `truncationOf`. */
 export function isMapTruncation(message: string): boolean {
-  return message.includes("entries, and the operator ignores the rest");
+  return message.includes(mapTruncationText);
 }
 
 /** Who rejected a write, given the error's message. */

@@ -1,6 +1,7 @@
 import { addressFamilies } from "../../names/address-family.ts";
 import { addressLimitRemedy } from "../../resources/address-limit.ts";
 import { truncatedList } from "../../text/phrases.ts";
+import { fewerAddressesText } from "../../text/stored-messages.ts";
 import { recordsMax } from "../answer-limit.ts";
 import type { HostPlan } from "../host-plan.ts";
 import type { PeerView } from "../peer-view.ts";
@@ -26,7 +27,7 @@ function isTruncated({ truncatedFrom, reportTruncatedFrom }: PeerView): boolean 
 export function truncatedAnswersMessage(hosts: readonly HostPlan[]): string | undefined {
   const names = hosts.filter(exceedsRecordSet).map(({ host }) => host);
   if (names.length === 0) return undefined;
-  return `only some addresses of the largest clusters are served for ${truncatedList(names, 5)}, because a record set holds at most ${recordsMax.A} A or ${recordsMax.AAAA} AAAA records; expose fewer addresses`;
+  return `only some addresses of the largest clusters are served for ${truncatedList(names, 5)}, because a record set holds at most ${recordsMax.A} A or ${recordsMax.AAAA} AAAA records; ${fewerAddressesText}`;
 }
 
 function exceedsRecordSet({ decision, exposed, published }: HostPlan): boolean {

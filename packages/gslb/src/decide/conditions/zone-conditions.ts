@@ -1,6 +1,6 @@
-import { oversizedPeerEffect, oversizedPeerRemedy } from "../../text/oversized-peer.ts";
+import { oversizedPeerEffect } from "../../text/oversized-peer.ts";
 import type { ZonePair } from "../../names/zone-names.ts";
-import { transferRemedy } from "../../text/transfer-remedy.ts";
+import { oversizedPeerRemedy, transferRemedy } from "../../text/transfer-remedy.ts";
 import type { ConditionOutcome } from "./condition-types.ts";
 
 type OwnDelegation = ZonePair & { readonly ownNameServer: string };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { oversizedPeerRemedy } from "./oversized-peer.ts";
+import { oversizedPeerRemedy } from "./transfer-remedy.ts";
 
 test("more memory is recommended only for a limit that it raises", () => {
   const fixed = "one of its TXT record sets exceeds the fixed limit of 100,000 characters";
