@@ -147,6 +147,19 @@ test("ignored objects return when there is room", async () => {
   assert.deepEqual([answer("late"), refused()], [served, []]);
 });
 
+test("more new Gslbs than the caches can hold are served, even if their Ingresses come last", async () => {
+  const { client, settle, answer, refused } = await open();
+  const names = Array.from({ length: 80 }, (_, index) => `new${index}`);
+  for (const name of names) {
+    await settle(createBackend(client(), name), 0);
+    await settle(createGslb(client(), name, { strategy: { type: "roundRobin" } }), 0);
+  }
+  await settle(Promise.resolve());
+  assert.equal(refused().length, 1);
+  await settle(Promise.all(names.map((name) => createIngress(client(), name, { targets: served }))), 60_000);
+  assert.deepEqual([names.filter((name) => answer(name).length === 0), refused()], [[], []]);
+});
+
 test("a Gslb whose Ingress is ignored keeps its hosts until that Ingress is deleted", async () => {
   const { fleet, client, settle, answer, restart, assertFollowsHealth } = await open();
   const ref = { namespace: "demo", name: "app" };

@@ -8,6 +8,13 @@ const guaranteedShare = 1 / 8;
 const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
+/**
+ * Idle Gslbs rank last beyond this part of their namespace's free room. If they could take it all, newer
+ * objects that they refer to would never be cached, and none of them would ever be served.
+ */
+const idleGslbShare = 1 / 2;
+/** Later than any creation time, in milliseconds. */
+const deferredRank = 2 ** 50;
 
 /** An object that an informer has received, whether or not it is cached. */
 export interface CacheDemand {
@@ -23,6 +30,8 @@ export interface CacheDemand {
   readonly usedAs: string;
   /** Only for a Gslb that has hosts in its status. */
   readonly served: ServedGslb | undefined;
+  /** Whether it is a Gslb whose status lists no hosts. One without a status may be answered already. */
+  readonly isIdle?: boolean;
   /** Whether it is a Gslb in its deletion grace period. */
   readonly isDeleted?: boolean;
 }
@@ -43,10 +52,17 @@ export interface NamespaceDemand {
   readonly creditBytes: number;
 }
 
+/** What the order of a namespace's objects depends on. */
+interface Ranking {
+  /** The keys that served Gslbs use. */
+  readonly used: ReadonlySet<string>;
+  /** The oldest idle Gslb that is beyond `idleGslbShare`. */
+  readonly firstDeferred?: CacheDemand | undefined;
+}
+
 /** Where the cached objects of a namespace end. */
-export interface Cutoff {
+export interface Cutoff extends Ranking {
   readonly firstOmitted: CacheDemand;
-  readonly allowedBytes: number;
 }
 
 /**
@@ -65,28 +81,43 @@ export function allocateCache(
   for (const [namespace, demand] of namespaces) {
     if (excessBytes(demand) <= shareBytes) continue;
     const allowedBytes = demand.creditBytes + shareBytes;
-    const firstOmitted = firstBeyond([...demand.demands], allowedBytes, used);
-    cutoffs.set(namespace, { firstOmitted, allowedBytes });
+    const demands = [...demand.demands];
+    const ranking = { used, firstDeferred: firstDeferredGslb(demands, allowedBytes, used) };
+    cutoffs.set(namespace, { ...ranking, firstOmitted: firstBeyond(demands, allowedBytes, ranking)! });
   }
   return cutoffs;
+}
+
+function firstDeferredGslb(
+  demands: readonly CacheDemand[],
+  allowedBytes: number,
+  used: ReadonlySet<string>,
+): CacheDemand | undefined {
+  let freeBytes = allowedBytes;
+  const idle: CacheDemand[] = [];
+  for (const demand of demands)
+    if (isUsed(demand, used)) freeBytes -= demand.bytes;
+    else if (demand.isIdle === true) idle.push(demand);
+  return firstBeyond(idle, idleGslbShare * freeBytes, { used });
 }
 
 /** The first demand that does not fit. It sorts the distinct ranks and then one rank's demands, which is faster than sorting all. */
 function firstBeyond(
   demands: readonly CacheDemand[],
   allowedBytes: number,
-  used: ReadonlySet<string>,
-): CacheDemand {
-  const ranks = demands.map((demand) => rankOf(demand, used));
+  ranking: Ranking,
+): CacheDemand | undefined {
+  const ranks = demands.map((demand) => rankOf(demand, ranking));
   const bytesByRank = new Map<number, number>();
   ranks.forEach((rank, at) => bytesByRank.set(rank, (bytesByRank.get(rank) ?? 0) + demands[at]!.bytes));
   let freeBytes = allowedBytes;
   const lastRank = Float64Array.from(bytesByRank.keys())
     .sort()
-    .find((rank) => (freeBytes -= bytesByRank.get(rank)!) < 0)!;
+    .find((rank) => (freeBytes -= bytesByRank.get(rank)!) < 0);
+  if (lastRank === undefined) return undefined;
   freeBytes += bytesByRank.get(lastRank)!;
   const tied = demands.filter((_, at) => ranks[at] === lastRank).sort(byKey);
-  return tied.find(({ bytes }) => (freeBytes -= bytes) < 0)!;
+  return tied.find(({ bytes }) => (freeBytes -= bytes) < 0);
 }
 
 /** How large the caches may be while the served hosts take `heldBytes` of the total budget. */
@@ -110,19 +141,26 @@ export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "deman
   return Math.max(0, bytes - creditBytes);
 }
 
-/**
- * Objects that served Gslbs use come first, and the smallest of them first, so that one that is inflated does not displace
- * the EndpointSlices. The others are ordered by age, so that new ones displace nothing.
- */
-export function byPrecedence(a: CacheDemand, b: CacheDemand, used: ReadonlySet<string>): number {
-  return rankOf(a, used) - rankOf(b, used) || byKey(a, b);
+export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
+  const { firstOmitted } = cutoff;
+  return (rankOf(demand, cutoff) - rankOf(firstOmitted, cutoff) || byKey(demand, firstOmitted)) < 0;
 }
 
-/** Negative for a used object. */
-function rankOf({ served, usedAs, bytes, since, isDeleted }: CacheDemand, used: ReadonlySet<string>): number {
+/**
+ * Objects that served Gslbs use come first, and the smallest of them first, so that one that is inflated does not displace
+ * the EndpointSlices. The others are ordered by age, so that new ones displace nothing but deferred Gslbs.
+ */
+function rankOf(demand: CacheDemand, { used, firstDeferred }: Ranking): number {
+  const { bytes, since, isIdle, isDeleted } = demand;
+  if (isUsed(demand, used)) return bytes - Number.MAX_SAFE_INTEGER;
   // A deleted Gslb that serves nothing must not displace an existing object.
-  if (isDeleted === true && served === undefined) return Number.MAX_SAFE_INTEGER;
-  return served !== undefined || used.has(usedAs) ? bytes - Number.MAX_SAFE_INTEGER : since;
+  if (isDeleted === true) return Number.MAX_SAFE_INTEGER;
+  if (isIdle !== true || firstDeferred === undefined) return since;
+  return (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0 ? since : deferredRank + since;
+}
+
+function isUsed({ served, usedAs, isDeleted }: CacheDemand, used: ReadonlySet<string>): boolean {
+  return served !== undefined || (isDeleted !== true && used.has(usedAs));
 }
 
 function byKey(a: CacheDemand, b: CacheDemand): number {

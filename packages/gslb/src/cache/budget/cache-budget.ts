@@ -14,9 +14,9 @@ import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { deletedGslb, type GraceRecord } from "../grace-record.ts";
 import {
   allocateCache,
-  byPrecedence,
   cacheLimitBytes,
   chargedBytes,
+  isBeforeCutoff,
   type CacheDemand,
   type CacheLimits,
   type Cutoff,
@@ -89,7 +89,6 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   readonly #tracked = new Map<object, Tracked>();
   readonly #accounts: CacheAccounts;
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
-  #used: ReadonlySet<string> = new Set();
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
@@ -300,7 +299,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #fits(demand: CacheDemand): boolean {
     const cutoff = this.#cutoffs.get(namespaceOf(demand.key));
-    return cutoff === undefined || byPrecedence(demand, cutoff.firstOmitted, this.#used) < 0;
+    return cutoff === undefined || isBeforeCutoff(demand, cutoff);
   }
 
   #omit({ informer, omitted }: Tracked, key: string): void {
@@ -327,14 +326,12 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#isOutdated = false;
     this.#grownBytes = 0;
     const before = this.#cutoffs;
-    this.#used = this.#accounts.usedKeys();
     const limitBytes = this.limitBytes;
     const namespaces = this.#accounts.namespaces();
-    this.#cutoffs = allocateCache(namespaces, { limitBytes, used: this.#used });
-    for (const [namespace, { firstOmitted }] of this.#cutoffs)
+    this.#cutoffs = allocateCache(namespaces, { limitBytes, used: this.#accounts.usedKeys() });
+    for (const [namespace, cutoff] of this.#cutoffs)
       for (const demand of namespaces.get(namespace)!.demands)
-        if (byPrecedence(demand, firstOmitted, this.#used) >= 0)
-          this.#omit(this.#trackedOf(demand), demand.key);
+        if (!isBeforeCutoff(demand, cutoff)) this.#omit(this.#trackedOf(demand), demand.key);
     for (const tracked of this.#tracked.values()) this.#fetchIfRoom(tracked);
     for (const namespace of before.keys())
       if (!this.#cutoffs.has(namespace))

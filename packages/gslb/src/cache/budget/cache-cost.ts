@@ -34,7 +34,9 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);
-  return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
+  const bytes = gslbFactor * demand.bytes;
+  if (served !== undefined) return { ...demand, served, bytes };
+  return { ...demand, bytes: bytes + idleGslbBytes, isIdle: (object as Gslb).status !== undefined };
 }
 
 /**
@@ -45,7 +47,7 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
  */
 export function deletedDemandOf(gslb: Gslb, servedHosts: number | undefined): CacheDemand {
   const json = Buffer.from(JSON.stringify(gslb));
-  const demand = { ...cacheDemandOf(gslb, json, "Gslb"), isDeleted: true };
+  const demand = { ...cacheDemandOf(gslb, json, "Gslb"), isIdle: false, isDeleted: true };
   const { served, bytes } = demand;
   if (served === undefined) return demand;
   // The record has the priority of a served Gslb, because a replica that missed it would keep serving the hosts.
