@@ -83,6 +83,7 @@ export class ClusterCache implements ReferenceSource {
       signal: tasks.signal,
     });
     budget?.countDeleted(this.gslbs);
+    tasks.signal.addEventListener("abort", () => budget?.stop());
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
     this.ingresses = informer<Ingress>(ingressType, dropManagedFields, { decodeAhead: true });

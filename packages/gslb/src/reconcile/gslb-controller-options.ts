@@ -1,6 +1,7 @@
 import type { ControllerMeter, Lister } from "@meridian/controller";
 import type { Tracer } from "@meridian/runtime";
 import type { GslbAdmission } from "../budget/gslb-admission.ts";
+import type { CacheBudget } from "../cache/budget/cache-budget.ts";
 import type { GslbsWithGrace } from "../cache/gslbs-with-grace.ts";
 import type { EmbeddedIngressOptions } from "../ingresses/embedded-ingress-controller.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
@@ -16,6 +17,7 @@ export interface GslbControllerOptions {
   readonly cache: GslbWriterOptions["cache"] &
     EmbeddedIngressOptions["cache"] &
     ReferenceSource & {
+      readonly budget?: Pick<CacheBudget, "setPlanned"> | undefined;
       readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus">> & {
         readonly lister: Pick<Lister<Gslb>, "keys">;
       };

@@ -271,6 +271,7 @@ export class GslbReconciler {
       yield;
       this.#claim({ gslb: { ...gslb, status: plan.status }, resolved });
     }
+    this.#options.cache.budget?.setPlanned({ ...gslb, status: plan.status });
     const changes = yield* comparePlans(plans.get(key)?.plan, plan);
     yield* plans.prepare(plan.records);
     yield;

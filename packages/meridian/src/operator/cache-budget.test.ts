@@ -15,6 +15,8 @@ import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 const zone = "cloud.example.com";
 const served = ["192.0.2.1"];
 const padding = { padding: "x".repeat(200_000) };
+/** More applications than the caches can hold before they are served. */
+const manyNames = Array.from({ length: 80 }, (_, index) => `new${index}`);
 
 /** One cluster that serves `app` from the namespace `demo`, with room in its caches for five padded objects. */
 async function open(budget = {}) {
@@ -148,16 +150,40 @@ test("ignored objects return when there is room", async () => {
 });
 
 test("more new Gslbs than the caches can hold are served, even if their Ingresses come last", async () => {
-  const { client, settle, answer, refused } = await open();
-  const names = Array.from({ length: 80 }, (_, index) => `new${index}`);
-  for (const name of names) {
+  const { fleet, client, settle, answer, refused } = await open();
+  for (const name of manyNames) {
     await settle(createBackend(client(), name), 0);
     await settle(createGslb(client(), name, { strategy: { type: "roundRobin" } }), 0);
   }
-  await settle(Promise.resolve());
+  await fleet.pass(15_000);
   assert.equal(refused().length, 1);
-  await settle(Promise.all(names.map((name) => createIngress(client(), name, { targets: served }))), 60_000);
-  assert.deepEqual([names.filter((name) => answer(name).length === 0), refused()], [[], []]);
+  await settle(
+    Promise.all(manyNames.map((name) => createIngress(client(), name, { targets: served }))),
+    60_000,
+  );
+  assert.deepEqual([manyNames.filter((name) => answer(name).length === 0), refused()], [[], []]);
+});
+
+test("Gslbs that are created faster than their statuses are written keep their answers", async () => {
+  const { settle, createApp, answer, refused } = await open();
+  for (const [index, name] of manyNames.toReversed().entries()) {
+    await settle(createApp(name), 5);
+    const unanswered = manyNames.slice(-index - 1).filter((each) => answer(each).length === 0);
+    assert.deepEqual(unanswered, []);
+  }
+  assert.deepEqual(refused(), []);
+});
+
+test("a first start answers no query until all new Gslbs that fit are served", async () => {
+  const { fleet, client, settle, createApp, answer } = await open();
+  await fleet.complete(fleet.clusters.get("eu")!.operator.stop());
+  for (const name of manyNames) await settle(createApp(name), 0);
+  assert.equal((await fleet.complete(client().list(dnsEndpointType, { namespace: "demo" }))).items.length, 1);
+  await fleet.complete((await fleet.restart("eu")).ready);
+  assert.deepEqual(
+    manyNames.filter((name) => answer(name).length === 0),
+    [],
+  );
 });
 
 test("a Gslb whose Ingress is ignored keeps its hosts until that Ingress is deleted", async () => {

@@ -9,7 +9,7 @@ const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
 /**
- * Idle Gslbs rank last beyond this part of their namespace's free room. If they could take it all, newer
+ * Idle Gslbs, which serve no hosts, rank last beyond this part of their namespace's free room. If they could take it all, newer
  * objects that they refer to would never be cached, and none of them would ever be served.
  */
 const idleGslbShare = 1 / 2;
@@ -28,10 +28,10 @@ export interface CacheDemand {
    * so a Gslb's key also matches its DNSEndpoint.
    */
   readonly usedAs: string;
-  /** Only for a Gslb that has hosts in its status. */
+  /** Only for a Gslb that has hosts in its stored or planned status. */
   readonly served: ServedGslb | undefined;
-  /** Whether it is a Gslb whose status lists no hosts. One without a status may be answered already. */
-  readonly isIdle?: boolean;
+  /** The demand of the stored object, if `served` comes from a plan. */
+  readonly stored?: CacheDemand;
   /** Whether it is a Gslb in its deletion grace period. */
   readonly isDeleted?: boolean;
 }
@@ -97,7 +97,7 @@ function firstDeferredGslb(
   const idle: CacheDemand[] = [];
   for (const demand of demands)
     if (isUsed(demand, used)) freeBytes -= demand.bytes;
-    else if (demand.isIdle === true) idle.push(demand);
+    else if (demand.kind === "Gslb" && demand.isDeleted !== true) idle.push(demand);
   return firstBeyond(idle, idleGslbShare * freeBytes, { used });
 }
 
@@ -151,11 +151,11 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
  * the EndpointSlices. The others are ordered by age, so that new ones displace nothing but deferred Gslbs.
  */
 function rankOf(demand: CacheDemand, { used, firstDeferred }: Ranking): number {
-  const { bytes, since, isIdle, isDeleted } = demand;
+  const { kind, bytes, since, isDeleted } = demand;
   if (isUsed(demand, used)) return bytes - Number.MAX_SAFE_INTEGER;
   // A deleted Gslb that serves nothing must not displace an existing object.
   if (isDeleted === true) return Number.MAX_SAFE_INTEGER;
-  if (isIdle !== true || firstDeferred === undefined) return since;
+  if (kind !== "Gslb" || firstDeferred === undefined) return since;
   return (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0 ? since : deferredRank + since;
 }
 

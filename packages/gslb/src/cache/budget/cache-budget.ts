@@ -5,9 +5,10 @@ import {
   type InformerOptions,
   type InformerRuntime,
 } from "@meridian/controller";
-import { apiVersionOf, parseObjectKey, type KubeObject } from "@meridian/kube";
+import { apiVersionOf, objectKey, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText } from "../../config/budget-config.ts";
 import type { BudgetReading } from "../../resources/budget-reading.ts";
+import type { Gslb } from "../../resources/gslb.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
 import { gslbType } from "../../resources/resource-types.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
@@ -22,8 +23,9 @@ import {
   type Cutoff,
 } from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
-import { cacheDemandOf, deletedDemandOf } from "./cache-cost.ts";
+import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
 import { mapLimitFor } from "./map-limit.ts";
+import { PlannedHosts } from "./planned-hosts.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
 export interface CacheBudgetOptions {
@@ -56,6 +58,7 @@ interface Tracked {
     readonly lister: Pick<Informer["lister"], "has">;
   };
   readonly demands: Map<string, CacheDemand>;
+  readonly planned: PlannedHosts;
   readonly omitted: Set<string>;
   readonly truncations: TruncationReports;
   /** Omitted objects that have been admitted again. One from a list is readable only when that list ends. */
@@ -145,6 +148,23 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#onChange();
   }
 
+  /** Records the hosts of a Gslb's planned status. They count until its stored status lists any. */
+  setPlanned(gslb: Gslb): void {
+    const key = objectKey(gslb.metadata);
+    for (const tracked of this.#tracked.values()) {
+      const demand = tracked.demands.get(key);
+      if (demand?.kind !== "Gslb" || demand.isDeleted === true || (demand.stored ?? demand).served) continue;
+      const served = servedBy(gslb);
+      tracked.planned.set(key, served);
+      if (served !== undefined || demand.served !== undefined) this.#recount(tracked, key);
+    }
+  }
+
+  /** Cancels the timers of planned Gslbs. */
+  stop(): void {
+    for (const { planned } of this.#tracked.values()) planned.stop();
+  }
+
   /** Creates an informer whose objects count against the budget until it is released. */
   informer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
     if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
@@ -205,6 +225,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const tracked: Tracked = {
       informer,
       demands: new Map(),
+      planned: new PlannedHosts(this.#runtime.clock, (key) => this.#recount(tracked, key)),
       omitted: new Set(),
       truncations: new TruncationReports(this.#runtime.log, this.#options.events),
       returning: new Set(),
@@ -254,13 +275,26 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return demands.has(key) && this.#fits(demands.get(key)!);
   }
 
-  #admits(tracked: Tracked, demand: CacheDemand): boolean {
-    const { key } = demand;
-    const before = tracked.demands.get(key);
-    const cachedBytes = tracked.omitted.has(key) ? 0 : (before?.bytes ?? 0);
+  /** Replaces an object's demand. @returns the demand that counts, which includes a Gslb's planned hosts */
+  #count({ demands, planned }: Tracked, stored: CacheDemand): CacheDemand {
+    const before = demands.get(stored.key);
     if (before !== undefined) this.#accounts.remove(before);
-    tracked.demands.set(key, demand);
+    const demand = planned.addTo(stored);
+    demands.set(demand.key, demand);
     this.#accounts.add(demand);
+    return demand;
+  }
+
+  #recount(tracked: Tracked, key: string): void {
+    const demand = tracked.demands.get(key)!;
+    this.#count(tracked, demand.stored ?? demand);
+    this.#onChange();
+  }
+
+  #admits(tracked: Tracked, stored: CacheDemand): boolean {
+    const { key } = stored;
+    const cachedBytes = tracked.omitted.has(key) ? 0 : (tracked.demands.get(key)?.bytes ?? 0);
+    const demand = this.#count(tracked, stored);
     if (!this.#fits(demand)) this.#omit(tracked, key);
     else {
       if (tracked.omitted.delete(key)) tracked.returning.add(key);
@@ -291,6 +325,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const demand = tracked.demands.get(key);
     if (demand === undefined) return;
     tracked.demands.delete(key);
+    tracked.planned.delete(key);
     this.#accounts.remove(demand);
     const wasReturning = tracked.returning.delete(key);
     if (tracked.omitted.delete(key) || wasReturning) this.emit("change", tracked.informer.type, key);

@@ -6,7 +6,7 @@ import { lookupBytes } from "../../references/addresses/exposed-addresses.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { servedBytes } from "../../resources/record-cost.ts";
-import type { CacheDemand } from "./allocate-cache.ts";
+import type { CacheDemand, ServedGslb } from "./allocate-cache.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
 const entryBytes = 600;
@@ -34,9 +34,12 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);
-  const bytes = gslbFactor * demand.bytes;
-  if (served !== undefined) return { ...demand, served, bytes };
-  return { ...demand, bytes: bytes + idleGslbBytes, isIdle: (object as Gslb).status !== undefined };
+  return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
+}
+
+/** The demand of a Gslb whose hosts are answered, although its stored status lists none yet. */
+export function withPlannedHosts(stored: CacheDemand, served: ServedGslb): CacheDemand {
+  return { ...stored, served, bytes: stored.bytes - idleGslbBytes, stored };
 }
 
 /**
@@ -47,7 +50,7 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
  */
 export function deletedDemandOf(gslb: Gslb, servedHosts: number | undefined): CacheDemand {
   const json = Buffer.from(JSON.stringify(gslb));
-  const demand = { ...cacheDemandOf(gslb, json, "Gslb"), isIdle: false, isDeleted: true };
+  const demand = { ...cacheDemandOf(gslb, json, "Gslb"), isDeleted: true };
   const { served, bytes } = demand;
   if (served === undefined) return demand;
   // The record has the priority of a served Gslb, because a replica that missed it would keep serving the hosts.
@@ -87,7 +90,7 @@ function followsNumericKey(json: Uint8Array, colonAt: number): boolean {
   return json[at] === quote;
 }
 
-function servedBy(gslb: Gslb): CacheDemand["served"] {
+export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const servers = gslb.status?.servers ?? [];
   if (servers.length === 0) return undefined;
   const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
