@@ -108,7 +108,7 @@ export async function untilAnswered(
 ): Promise<readonly number[]> {
   using probe = new AnswerProbe();
   const wanted = hosts.map((index) => ({ address, index, target: targetOf(tag), isReady: true }));
-  return await probe.until(wanted, { intervalMs: 10, timeoutMs: timeoutMs / 2 });
+  return await probe.until(wanted, { intervalMs: 10, timeoutMs });
 }
 
 async function cpuSeconds({ pid }: Container): Promise<number> {

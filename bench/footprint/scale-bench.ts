@@ -68,7 +68,8 @@ const probedHosts = 200;
 const busyMillicores = 50;
 /** Longer than the pauses in its work: the trickle of writes and a round of comparing answers. */
 const quietSeconds = 3;
-const timeoutMs = 300_000;
+/** On two slow cores, kube-apiserver takes over 5 minutes to store 10,000 statuses and DNSEndpoints. */
+const timeoutMs = 900_000;
 
 /** Measures a restart, a failover, memory and idle CPU in the operator's image. Returns what failed. */
 export function runScaleBench(options: BenchRunOptions<ScaleSettings>): Promise<readonly string[]> {
