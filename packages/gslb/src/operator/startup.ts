@@ -18,8 +18,6 @@ import type { OperatorParts } from "./wiring/assemble.ts";
 /** The longest that a startup step waits for peers, informers or the first reconciles. */
 const stepTimeoutMs = 15_000;
 const relistTimeoutMs = 30_000;
-/** How often a first start waits for omitted objects. */
-const relistsMax = 3;
 /** The longest delay between retries of a step that RBAC forbids. */
 const forbiddenRetryMs = 15_000;
 /** An API server answers 403 until it has loaded its roles. That must not make a signed zone start unsigned. */
@@ -54,13 +52,9 @@ export async function startUp(
   startRelaying(runtime, parts, options);
   new RestartSharing(runtime.clock, parts).start();
   startControllers(runtime, parts, options);
-  const isFirstStart = areMostHostsNew(parts);
-  if (isFirstStart) await waitForNewHosts(runtime, parts, config);
+  await waitForNewHosts(runtime, parts, config);
   startPlanning(runtime, parts);
   await waitForFirstPlans(runtime, parts, config);
-  // Served Gslbs take less of the cache budget than new ones, so planning can make room for Gslbs that were omitted.
-  for (let round = 0; isFirstStart && round < relistsMax && (await fetchOmitted(runtime, parts)); round++)
-    await waitForFirstPlans(runtime, parts, config);
   startServing(runtime, parts);
   parts.fleetReporting.start();
   parts.history.start();
@@ -174,7 +168,8 @@ async function registerZonesAndHosts(
   viewStore.retainPeers((zone) => parts.members.of(zone));
   peerOnlyHosts.reserve();
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
-  await fetchOmitted(runtime, parts);
+  const isCacheComplete = cache.budget?.settle() ?? ((): boolean => true);
+  if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
   for (const key of cache.endpoints.lister.keys())
     if (!cache.canonicalGslbs.lister.has(key)) parts.endpointAdmission?.reserve(key);
   const registered = registerInitialClaims(cache, gslbs, runtime.log);
@@ -191,14 +186,6 @@ async function registerZonesAndHosts(
       await runtime.clock.sleep(pruneIntervalMs, signal);
     }
   });
-}
-
-/** Waits for the omitted objects that fit the cache budget now. @returns whether there were any */
-async function fetchOmitted(runtime: Runtime, { cache, tasks: { signal } }: OperatorParts): Promise<boolean> {
-  const isComplete = cache.budget?.settle();
-  if (isComplete === undefined || isComplete()) return false;
-  await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isComplete);
-  return true;
 }
 
 /** Answers clusters that cannot reach a peer themselves, and outside observers, until the operator stops. */
@@ -246,28 +233,23 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   );
 }
 
-/** Whether most local hosts have no stored answer. A few new Gslbs must not prolong a restart for all the others. */
-function areMostHostsNew(parts: OperatorParts): boolean {
-  const holders = trackedHosts(parts).flatMap((host) => parts.gslbs.claims.holder(host) ?? []);
-  return holders.filter((key) => !parts.cache.endpoints.lister.has(key)).length > holders.length / 2;
-}
-
-function trackedHosts({ servedZones, views }: OperatorParts): string[] {
-  return servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
-}
-
 /**
- * Waits until the peers have been queried. Without the peer key that can take seconds, during which a secondary would store
- * and serve its own addresses.
+ * If most hosts have no stored answer, waits until the peers have been queried. Without the peer key that can take seconds,
+ * during which a secondary would store and serve its own addresses.
  */
 async function waitForNewHosts(
   runtime: Runtime,
-  parts: OperatorParts,
+  { tasks: { signal }, cache, gslbs, servedZones, views }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
-  const { signal } = parts.tasks;
-  const isUnknown = (host: string): boolean => parts.views.hasUnknown(host);
-  let hosts = trackedHosts(parts);
+  const isNew = (host: string): boolean => {
+    const key = gslbs.claims.holder(host);
+    return key !== undefined && !cache.endpoints.lister.has(key);
+  };
+  const isUnknown = (host: string): boolean => views.hasUnknown(host);
+  let hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
+  // A few new Gslbs must not prolong a restart for all the others.
+  if (hosts.filter(isNew).length <= hosts.length / 2) return;
   const endMs = runtime.clock.monotonicMs() + stepTimeoutMs;
   let countBefore = Infinity;
   while ((hosts = hosts.filter(isUnknown)).length > 0) {
@@ -319,10 +301,11 @@ async function waitForFirstPlans(
 }
 
 /** Waits until every peer has been queried for the hosts that are tracked now. */
-async function waitForFirstViews(runtime: Runtime, parts: OperatorParts): Promise<void> {
-  const { views } = parts;
-  const { signal } = parts.tasks;
-  const hosts = trackedHosts(parts);
+async function waitForFirstViews(
+  runtime: Runtime,
+  { tasks: { signal }, servedZones, views }: OperatorParts,
+): Promise<void> {
+  const hosts = servedZones.zones.flatMap((zone) => views.hosts(canonicalName(zone)));
   await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => {
     while (hosts.length > 0 && !views.hasUnknown(hosts.at(-1)!)) hosts.pop();
     return hosts.length === 0;

@@ -29,3 +29,6 @@ export interface OverBudgetObject {
 /** The remedy for the limits that follow the cache budget. */
 export const raiseCacheLimit =
   "raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
+
+/** Part of the message for a truncated map, by which `isMapTruncation` recognizes it. */
+export const mapTruncationText = "entries, and the operator ignores the rest";

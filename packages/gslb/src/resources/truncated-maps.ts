@@ -1,6 +1,6 @@
 import { truncatedMapOf } from "@meridian/controller";
 import { objectKey, badRequest, type KubeObject } from "@meridian/kube";
-import { mapTruncationText } from "../text/stored-messages.ts";
+import { mapTruncationText } from "./budget-reading.ts";
 
 /** The entries of each map that an informer caches. The weight labels of a full record set fit. */
 export const mapEntriesMax = 5_000;

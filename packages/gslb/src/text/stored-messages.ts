@@ -1,3 +1,4 @@
+import { mapTruncationText } from "../resources/budget-reading.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
@@ -7,7 +8,6 @@ import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 export const fixedLimitText = "fixed limit";
 export const stalledTransferText = "transfers do not return serial";
 export const fewerAddressesText = "expose fewer addresses";
-export const mapTruncationText = "entries, and the operator ignores the rest";
 
 /** The permissions that a `MissingPermissions` Event lists. */
 export function permissionsIn(message: string | undefined): readonly string[] {
