@@ -1,5 +1,4 @@
 import { objectKey } from "@meridian/kube";
-import { truncatedList } from "./phrases.ts";
 
 const objectsMax = 5;
 /** No host is refused because of these. */
@@ -13,5 +12,7 @@ export function overBudgetHint(
     .filter(({ kind }) => !kindsWithoutHosts.includes(kind))
     .map((object) => `${object.kind} ${objectKey(object)}`);
   if (names.length === 0) return undefined;
-  return `it may belong to an object that exceeds the memory budget: ${truncatedList(names, objectsMax)} (shrink it, or raise the limit that "meridian status" names)`;
+  // The published list is limited, so the number of the others is unknown.
+  const shown = names.slice(0, objectsMax).join(", ") + (names.length > objectsMax ? " and others" : "");
+  return `it may belong to an object that exceeds the memory budget: ${shown} (shrink it, or raise the limit that "meridian status" names)`;
 }
