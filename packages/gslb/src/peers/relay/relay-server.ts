@@ -35,7 +35,7 @@ interface HeldZone {
 
 /** A relayed zone is dropped when it has not been transferred for this long. */
 const unusedMs = 300_000;
-/** After this time without a transfer, it is evicted if another needs its memory. Its next transfer is then an AXFR. */
+/** After this time without a transfer or SOA query, it is evicted if another needs its memory. Its next transfer is then an AXFR. */
 const idleMs = 5_000;
 /** A large update gets longer slices after this time, because a cluster is waiting for it. */
 const updateDueMs = 250;
@@ -59,6 +59,9 @@ export class RelayServer implements Disposable {
       zone: (origin) => this.#session(origin)?.relayReport && this.#zones.get(origin)?.zone.current,
       soaSections: (origin) => {
         const report = this.#session(origin)?.relayReport;
+        // A zone that is in use but unchanged gets only these queries.
+        const held = this.#zones.get(origin);
+        if (held !== undefined) held.idleAtMs = Math.max(held.idleAtMs, options.clock.monotonicMs() + idleMs);
         return report && reportSections(origin, report);
       },
     });
