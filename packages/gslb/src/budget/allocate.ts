@@ -35,8 +35,8 @@ export interface Refusal {
 
 export interface Allocation {
   readonly refusals: ReadonlyMap<Demand, Refusal>;
-  /** The demands whose turn came before the first one that the total had no room for. */
-  readonly uncontested: ReadonlySet<Demand>;
+  /** The demands that rank before the first one that exceeds the total. */
+  readonly beforeOverflow: ReadonlySet<Demand>;
 }
 
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
@@ -65,11 +65,7 @@ interface Request {
  *
  * @param cacheBytes the part of the total that the informer caches take
  */
-export function allocate(
-  demands: readonly Demand[],
-  limits: BudgetLimits,
-  cacheBytes = 0,
-): Allocation {
+export function allocate(demands: readonly Demand[], limits: BudgetLimits, cacheBytes = 0): Allocation {
   const reduced = reducedHolders(demands, heldCeiling * limits.totalBytes);
   const heldBytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   const used = sumByNamespace(demands, heldBytesOf);
@@ -92,7 +88,7 @@ export function allocate(
     });
 
   const refusals = new Map<Demand, Refusal>();
-  const uncontested = new Set<Demand>();
+  const beforeOverflow = new Set<Demand>();
   let hasAllFitted = true;
   const dominantBytes = dominantBytesOf(limits, cacheBytes);
   const rankOf = ({ demand: { kind }, level }: Request): number =>
@@ -104,12 +100,12 @@ export function allocate(
     const fits = wantedBytes <= Math.max(0, freeBytes + replacedBytes);
     if (fits) freeBytes += replacedBytes;
     hasAllFitted &&= fits;
-    if (hasAllFitted) uncontested.add(demand);
+    if (hasAllFitted) beforeOverflow.add(demand);
     const refusal = fits ? byShare : refusalFor(demand, heldBytes, [["totalBytes", freeBytes]]);
     freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
     if (refusal !== undefined) refusals.set(demand, refusal);
   }
-  return { refusals, uncontested };
+  return { refusals, beforeOverflow };
 }
 
 /** The limits for tenants do not apply to a zone, whose hosts may come from many namespaces of the peers. */

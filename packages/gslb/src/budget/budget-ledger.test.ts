@@ -202,7 +202,9 @@ test("a request gets what a new allocation would grant, whatever came before it"
           ? bytes
           : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
         const demand = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
-        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).refusals.get(demand);
+        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).refusals.get(
+          demand,
+        );
         assert.equal(ledger.request(demand)?.grantedBytes, expected?.grantedBytes);
       }
     }

@@ -170,11 +170,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (before !== undefined) this.#count(before, -1);
     if (demand === undefined) this.#demands.delete(id);
     else this.#count(this.#demands.set(id, demand).get(id)!, 1);
-    const unheldBytes = this.bytesForRecords - this.#heldBytes;
-    if (demand === undefined || this.#refused.has(id) || !this.#grants?.update(before, demand, unheldBytes))
-      this.#grants = undefined;
-    // Served hosts grow even past a limit, which displaces granted objects and can make room for refused ones.
-    else if (demand.heldBytes > (before?.bytes ?? 0) && !this.#fits(demand, this.#grants.bytes))
+    if (demand === undefined || this.#refused.has(id) || !this.#updateGrants(before, demand))
       this.#grants = undefined;
     // The `replacedBytes` of a refused Gslb may have grown, and only a new request updates them.
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
@@ -182,6 +178,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
     if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand, this.#demanded)))
       this.#invalidate();
+  }
+
+  /** @returns whether the refusals of the last allocation still hold */
+  #updateGrants(before: Demand | undefined, demand: Demand): boolean {
+    if (!this.#grants?.update(before, demand, this.bytesForRecords - this.#heldBytes)) return false;
+    // Served hosts grow even past a limit, which displaces granted objects and can make room for refused ones.
+    return demand.heldBytes <= (before?.bytes ?? 0) || this.#fits(demand, this.#grants.bytes);
   }
 
   #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {

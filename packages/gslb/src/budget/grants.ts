@@ -11,14 +11,14 @@ export class Grants {
   /** The least memory that would change the grant of a refused object, if it became free. */
   readonly #leastWantedBytes: number = Infinity;
   readonly #dominantBytes: number;
-  readonly #uncontested: Allocation["uncontested"];
+  readonly #beforeOverflow: Allocation["beforeOverflow"];
   /** By namespace, the Gslbs whose new hosts are granted and not yet served, oldest first. */
   readonly #unserved = new Map<string, Demand[]>();
   readonly #namespacesWithEndpoints = new Set<string>();
 
   /** @param dominantBytes see `dominantBytesOf` */
-  constructor(demands: readonly Demand[], { refusals, uncontested }: Allocation, dominantBytes: number) {
-    this.#uncontested = uncontested;
+  constructor(demands: readonly Demand[], { refusals, beforeOverflow }: Allocation, dominantBytes: number) {
+    this.#beforeOverflow = beforeOverflow;
     this.#dominantBytes = dominantBytes;
     for (const demand of demands) {
       const { kind, namespace, bytes, heldBytes } = demand;
@@ -67,10 +67,11 @@ export class Grants {
     if (kind !== "Gslb") return unserved.length === 0;
     if (bytes === heldBytes && bytes === before?.bytes) {
       if (!movesAll) return true;
-      // Its hosts are served now, which moves the older Gslbs back, but not past its own place.
       const index = unserved.indexOf(before);
+      if (index < 0) return false;
       unserved.splice(index, 1);
-      return index === 0 || (index > 0 && this.#uncontested.has(before));
+      // Its hosts are served now, which moves the older Gslbs back as far as its place. No refused object may rank before that.
+      return index === 0 || this.#beforeOverflow.has(before);
     }
     const isLast = unserved.length === 0 || (!movesAll && byAge(unserved.at(-1)!, demand) < 0);
     if (bytes > heldBytes) unserved.push(demand);
