@@ -52,9 +52,11 @@ export async function startUp(
   startRelaying(runtime, parts, options);
   new RestartSharing(runtime.clock, parts).start();
   startControllers(runtime, parts, options);
+  const isFirstStart = !hasServedGslb(parts.cache);
   await waitForNewHosts(runtime, parts, config);
   startPlanning(runtime, parts);
   await waitForFirstPlans(runtime, parts, config);
+  if (isFirstStart) await planOmittedGslbs(runtime, parts, config);
   startServing(runtime, parts);
   parts.fleetReporting.start();
   parts.history.start();
@@ -168,8 +170,7 @@ async function registerZonesAndHosts(
   viewStore.retainPeers((zone) => parts.members.of(zone));
   peerOnlyHosts.reserve();
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.
-  const isCacheComplete = cache.budget?.settle() ?? ((): boolean => true);
-  if (!isCacheComplete()) await pollUntil(runtime, { signal, timeoutMs: relistTimeoutMs }, isCacheComplete);
+  await waitForOmitted(runtime, parts, relistTimeoutMs);
   for (const key of cache.endpoints.lister.keys())
     if (!cache.canonicalGslbs.lister.has(key)) parts.endpointAdmission?.reserve(key);
   const registered = registerInitialClaims(cache, gslbs, runtime.log);
@@ -186,6 +187,18 @@ async function registerZonesAndHosts(
       await runtime.clock.sleep(pruneIntervalMs, signal);
     }
   });
+}
+
+/** Waits for the omitted objects that fit the cache budget now. @returns whether there were any */
+async function waitForOmitted(
+  runtime: Runtime,
+  { cache, tasks: { signal } }: OperatorParts,
+  timeoutMs: number,
+): Promise<boolean> {
+  const isComplete = cache.budget?.settle();
+  if (isComplete === undefined || isComplete()) return false;
+  await pollUntil(runtime, { signal, timeoutMs }, isComplete);
+  return true;
 }
 
 /** Answers clusters that cannot reach a peer themselves, and outside observers, until the operator stops. */
@@ -298,6 +311,26 @@ async function waitForFirstPlans(
   // No timeout: planning needs no I/O, and the hosts of a Gslb with neither plan nor DNSEndpoint would get NXDOMAIN.
   for (const key of [...cache.gslbs.lister.keys()])
     await pollUntil(runtime, { signal }, () => !gslbs.awaitsFirstReconcile(key));
+}
+
+function hasServedGslb({ gslbs: { lister } }: OperatorParts["cache"]): boolean {
+  for (const key of lister.keys()) if (lister.get(key)?.status?.servers?.length) return true;
+  return false;
+}
+
+/**
+ * Served Gslbs take less of the cache budget than new ones, so planning can make room for omitted ones, whose hosts would get
+ * NXDOMAIN. Only a first start waits for them, so that one namespace cannot prolong a restart for the others.
+ */
+async function planOmittedGslbs(
+  runtime: Runtime,
+  parts: OperatorParts,
+  config: OperatorConfig,
+): Promise<void> {
+  const endMs = runtime.clock.monotonicMs() + relistTimeoutMs;
+  const remainingMs = (): number => endMs - runtime.clock.monotonicMs();
+  while (remainingMs() > 0 && (await waitForOmitted(runtime, parts, remainingMs())))
+    await waitForFirstPlans(runtime, parts, config);
 }
 
 /** Waits until every peer has been queried for the hosts that are tracked now. */

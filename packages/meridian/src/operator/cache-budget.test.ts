@@ -176,9 +176,10 @@ test("Gslbs that are created faster than their statuses are written keep their a
 
 test("a first start answers no query until all new Gslbs that fit are served", async () => {
   const { fleet, client, settle, createApp, answer } = await open();
+  await settle(client().delete(gslbType, { namespace: "demo", name: "app" }));
   await fleet.complete(fleet.clusters.get("eu")!.operator.stop());
   for (const name of manyNames) await settle(createApp(name), 0);
-  assert.equal((await fleet.complete(client().list(dnsEndpointType, { namespace: "demo" }))).items.length, 1);
+  assert.deepEqual((await fleet.complete(client().list(dnsEndpointType, { namespace: "demo" }))).items, []);
   await fleet.complete((await fleet.restart("eu")).ready);
   assert.deepEqual(
     manyNames.filter((name) => answer(name).length === 0),

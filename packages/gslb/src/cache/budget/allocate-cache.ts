@@ -9,8 +9,8 @@ const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
 /**
- * Idle Gslbs, which serve no hosts, rank last beyond this part of their namespace's free room. If they could take it all, newer
- * objects that they refer to would never be cached, and none of them would ever be served.
+ * Gslbs without hosts may take this share of a namespace's free room, and the rest of them are deferred: they rank last.
+ * If they took it all, the newer objects that they refer to would never be cached, and none of them would ever be served.
  */
 const idleGslbShare = 1 / 2;
 /** Later than any creation time, in milliseconds. */
@@ -56,7 +56,7 @@ export interface NamespaceDemand {
 interface Ranking {
   /** The keys that served Gslbs use. */
   readonly used: ReadonlySet<string>;
-  /** The oldest idle Gslb that is beyond `idleGslbShare`. */
+  /** The oldest Gslb that does not fit `idleGslbShare`. */
   readonly firstDeferred?: CacheDemand | undefined;
 }
 

@@ -9,6 +9,7 @@ import { apiVersionOf, objectKey, parseObjectKey, type KubeObject } from "@merid
 import { mebibytesText } from "../../config/budget-config.ts";
 import type { BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import { typeOfGslb } from "../../resources/legacy-gslb.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
 import { gslbType } from "../../resources/resource-types.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
@@ -151,9 +152,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   /** Records the hosts of a Gslb's planned status. They count until its stored status lists any. */
   setPlanned(gslb: Gslb): void {
     const key = objectKey(gslb.metadata);
+    const { group, kind } = typeOfGslb(gslb);
     for (const tracked of this.#tracked.values()) {
-      const demand = tracked.demands.get(key);
-      if (demand?.kind !== "Gslb" || demand.isDeleted === true || (demand.stored ?? demand).served) continue;
+      const { type } = tracked.informer;
+      const demand = type.group === group && type.kind === kind ? tracked.demands.get(key) : undefined;
+      if (demand === undefined || demand.isDeleted === true) continue;
+      const isStoredAsServed = demand.served !== undefined && demand.stored === undefined;
+      if (isStoredAsServed) continue;
       const served = servedBy(gslb);
       tracked.planned.set(key, served);
       if (served !== undefined || demand.served !== undefined) this.#recount(tracked, key);

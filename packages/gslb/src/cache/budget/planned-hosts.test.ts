@@ -32,3 +32,12 @@ test("a stored status with hosts replaces the planned ones", async () => {
   await clock.advance(301_000);
   assert.deepEqual([planned.addTo(stored), expired], [stored, []]);
 });
+
+test("planned hosts keep counting while other statuses of their namespace are stored", async () => {
+  const { clock, expired, planned } = open();
+  for (const other of ["demo/next", "other/app", "other/next"]) planned.set(other, served);
+  await clock.advance(200_000);
+  planned.addTo({ ...stored, key: "demo/next", served });
+  await clock.advance(200_000);
+  assert.deepEqual([planned.addTo(stored).served, expired], [served, ["other/app", "other/next"]]);
+});

@@ -1,44 +1,60 @@
 import type { Clock } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { KeyTimers } from "../../tasks/key-timers.ts";
+import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ServedGslb } from "./allocate-cache.ts";
 import { withPlannedHosts } from "./cache-cost.ts";
 
-/** After this long only the stored status counts. The leader may have omitted the Gslb, and replicas must not differ for good. */
-const statusWaitMs = 300_000;
+/**
+ * If no Gslb of a namespace is planned or stored with its first hosts for this long, only stored statuses count again. Otherwise
+ * a replica would keep serving a Gslb that the leader has omitted.
+ */
+const stallMs = 300_000;
 
 /**
  * The Gslbs that are answered although their stored status lists no hosts yet. They count as served, because after a bulk
  * change their statuses take minutes, during which other objects would displace them or wait for their room.
  */
 export class PlannedHosts {
-  /** `undefined` after `statusWaitMs`. */
-  readonly #served = new Map<string, ServedGslb | undefined>();
+  /** By namespace and key. */
+  readonly #served = new Map<string, Map<string, ServedGslb>>();
+  /** Another plan does not make these count again. */
+  readonly #expired = new Set<string>();
   readonly #timers: KeyTimers;
 
   constructor(clock: Pick<Clock, "after">, onExpired: (key: string) => void) {
-    this.#timers = new KeyTimers(clock, (key) => {
-      if (!this.#served.has(key)) return;
-      this.#served.set(key, undefined);
-      onExpired(key);
+    this.#timers = new KeyTimers(clock, (namespace) => {
+      const keys = [...(this.#served.get(namespace)?.keys() ?? [])];
+      this.#served.delete(namespace);
+      for (const key of keys) {
+        this.#expired.add(key);
+        onExpired(key);
+      }
     });
   }
 
   /** @param served `undefined` if the plan has no hosts */
   set(key: string, served: ServedGslb | undefined): void {
     if (served === undefined) return this.delete(key);
-    if (!this.#served.has(key)) this.#timers.set(key, statusWaitMs);
-    else if (this.#served.get(key) === undefined) return;
-    this.#served.set(key, served);
+    if (this.#expired.has(key)) return;
+    const inNamespace = getOrInsert(this.#served, namespaceOf(key), () => new Map<string, ServedGslb>());
+    if (!inNamespace.has(key)) this.#timers.set(namespaceOf(key), stallMs);
+    inNamespace.set(key, served);
   }
 
   delete(key: string): void {
-    if (this.#served.delete(key)) this.#timers.set(key, undefined);
+    this.#expired.delete(key);
+    const namespace = namespaceOf(key);
+    const inNamespace = this.#served.get(namespace);
+    if (inNamespace?.delete(key) !== true) return;
+    if (inNamespace.size === 0) this.#served.delete(namespace);
+    this.#timers.set(namespace, inNamespace.size === 0 ? undefined : stallMs);
   }
 
   /** Adds the planned hosts to the demand of a stored object. */
   addTo(stored: CacheDemand): CacheDemand {
     if (stored.served !== undefined) this.delete(stored.key);
-    const served = this.#served.get(stored.key);
+    const served = this.#served.get(namespaceOf(stored.key))?.get(stored.key);
     return served === undefined ? stored : withPlannedHosts(stored, served);
   }
 
