@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testApi } from "@meridian/controller/testing";
 import { configMapType, secretType, type ConfigMap } from "@meridian/kube";
+import { gslbType, legacyGslbType } from "../../resources/resource-types.ts";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import { CacheBudget } from "./cache-budget.ts";
 
@@ -99,4 +100,29 @@ test("objects that get room one after another return within seconds, and the oth
   await clock.advance(100);
   assert.deepEqual([budget.settle()(), wasComplete()], [false, true]);
   await clock.outcome(tasks.close());
+});
+
+test("planned hosts count once, although a legacy Gslb has the same name", async () => {
+  const limitWith = async (types: readonly (typeof gslbType)[]) => {
+    const { runtime, client, truth, clock } = testApi({ types });
+    const limits = { cacheBytes: 100_000, totalBytes: 100_000, peerCount: 0 };
+    const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
+    const tasks = new TaskScope(runtime.log);
+    const object = { kind: "Gslb", metadata: { namespace: "demo", name: "app" } } as const;
+    for (const type of types) {
+      truth.put({ ...object, apiVersion: `${type.group}/${type.version}` });
+      const informer = budget.informer({ client, type });
+      tasks.start(type.group, (signal) => informer.run(signal));
+      await clock.outcome(informer.synced);
+    }
+    const before = budget.limitBytes;
+    const servers = [{ host: "app.cloud.example.com" }];
+    const status = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers };
+    budget.setPlanned({ ...object, apiVersion: "k8gb.io/v1beta1", status });
+    assert.ok(budget.limitBytes < before);
+    budget.stop();
+    await clock.outcome(tasks.close());
+    return budget.limitBytes;
+  };
+  assert.equal(await limitWith([gslbType, legacyGslbType]), await limitWith([gslbType]));
 });
