@@ -227,6 +227,19 @@ test("with more hanging namespaces than slots, each takes turns, and waiting is 
   assert.equal(state("a/app"), "passing");
 });
 
+test("probes that are due together start two at a time, so that other work runs in between", async () => {
+  const startsMs: number[] = [];
+  const connectTcp = async (): Promise<never> => {
+    startsMs.push(simulation.nowMs);
+    throw new NetworkError("Refused", "refused");
+  };
+  const { simulation, set, advance } = await setUp({ connectTcp });
+  set("a/app", { hosts: manyHosts(5_000, "app"), sample: { interval: "1s" } });
+  await advance(2_000);
+  assert.ok(startsMs.length > 600, `only ${startsMs.length} probes`);
+  assert.ok(startsMs.slice(2).every((atMs, index) => atMs > startsMs[index]!));
+});
+
 test("the concurrency limit also limits the rate of fast probes", async () => {
   const { ingress, set, advance } = await setUp({ concurrency: 2 });
   set("a/app", { hosts: manyHosts(200, "app"), sample: { interval: "1s" } });

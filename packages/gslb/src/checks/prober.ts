@@ -36,6 +36,11 @@ interface SharedProbe {
 
 /** A probe holds its slot for at least this long, so that the concurrency limit also limits connections per second. */
 const slotMsMin = 50;
+/**
+ * Probes that start in one iteration of the event loop. A TLS handshake takes milliseconds of CPU time, and a failover
+ * needs several iterations.
+ */
+const startsMax = 2;
 const stopped = new Error("the probe has ended");
 
 /** Repeats probes within the concurrency limit. Identical probes run once for all their listeners. */
@@ -52,7 +57,7 @@ export class Prober {
   ) {
     this.#runtime = runtime;
     this.#tasks = tasks;
-    this.#slots = new FairSlots(concurrency);
+    this.#slots = new FairSlots(concurrency, { jobs: startsMax, clock: runtime.clock });
     tasks.signal.addEventListener("abort", () => this.#probes.forEach((shared) => this.#stop(shared)));
   }
 

@@ -1,6 +1,14 @@
+import type { Clock } from "@meridian/runtime";
+
 interface Waiter {
   readonly tenants: Set<string>;
   readonly grant: (slot: Disposable) => void;
+}
+
+/** At most `jobs` start between two timers of 1 ms. While the event loop is busy, that is one of its iterations. */
+interface StartLimit {
+  readonly jobs: number;
+  readonly clock: Pick<Clock, "after">;
 }
 
 /**
@@ -10,15 +18,19 @@ interface Waiter {
  */
 export class FairSlots<Job> {
   readonly #limit: number;
+  readonly #startLimit: StartLimit | undefined;
   readonly #waiters = new Map<Job, Waiter>();
   /** Each tenant's waiting jobs, oldest first. The tenant that was served longest ago comes first. No set is empty. */
   readonly #queues = new Map<string, Set<Job>>();
   /** The number of slots that each tenant holds, if any. */
   readonly #held = new Map<string, number>();
   #running = 0;
+  /** The jobs that count against the start limit. */
+  #started = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, startLimit?: StartLimit) {
     this.#limit = limit;
+    this.#startLimit = startLimit;
   }
 
   get running(): number {
@@ -50,8 +62,17 @@ export class FairSlots<Job> {
   }
 
   #grantSlots(): void {
-    for (let tenant = this.#nextTenant(); tenant !== undefined; tenant = this.#nextTenant())
+    while (this.#started < (this.#startLimit?.jobs ?? Infinity)) {
+      const tenant = this.#nextTenant();
+      if (tenant === undefined) return;
+      if (this.#started++ === 0) this.#startLimit?.clock.after(1, () => this.#resume());
       this.#grant(tenant);
+    }
+  }
+
+  #resume(): void {
+    this.#started = 0;
+    this.#grantSlots();
   }
 
   #nextTenant(): string | undefined {
