@@ -15,7 +15,8 @@ const issuerAnnotations = [
   "traefik.ingress.kubernetes.io/router.tls.certresolver",
 ];
 /** cert-manager sets this label on the Ingresses and HTTPRoutes of its solvers. */
-const solvers = labelSelectorFromSpec({ matchLabels: { "acme.cert-manager.io/http01-solver": "true" } });
+export const solverLabel = "acme.cert-manager.io/http01-solver";
+const solvers = labelSelectorFromSpec({ matchLabels: { [solverLabel]: "true" } });
 
 /** Whether an object asks cert-manager or Traefik for a certificate. */
 export function hasIssuer(object: KubeObject): boolean {

@@ -141,12 +141,37 @@ test("a served Gslb follows new EndpointSlices while its own namespace overflows
 });
 
 test("ignored objects return when there is room", async () => {
-  const { client, settle, createApp, answer, refused, flood } = await open();
+  const { client, settle, cachedIngresses, refused, flood } = await open();
   await flood("demo", "abcdef");
-  await settle(createApp("late"));
-  assert.deepEqual(answer("late"), []);
+  assert.deepEqual([cachedIngresses(), refused()], [6, ["Ingress demo/f"]]);
   await settle(client().delete(ingressType, { namespace: "demo", name: "a" }));
-  assert.deepEqual([answer("late"), refused()], [served, []]);
+  assert.deepEqual([cachedIngresses(), refused()], [6, []]);
+});
+
+test("new Gslbs are served although older objects that nothing refers to fill their namespace's share", async () => {
+  const { fleet, settle, createApp, answer, restart, refused, flood } = await open();
+  await flood("demo", "abcdefghijkl");
+  for (const name of manyNames) await settle(createApp(name), 0);
+  await fleet.pass(60_000);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await restart();
+    const unanswered = ["app", ...manyNames].filter((name) => answer(name).length === 0);
+    assert.deepEqual([unanswered, refused()], [[], ["Ingress demo/i"]]);
+  }
+});
+
+test("new Gslbs do not displace the Ingress that a served Gslb selects", async () => {
+  const { client, settle, answer, flood } = await open();
+  await flood("demo", "abcde");
+  await settle(createIngress(client(), "chosen", { service: "app", targets: served }));
+  const [ref, labels] = [{ namespace: "demo", name: "chosen" }, { app: "chosen" }];
+  await settle(client().patch(ingressType, ref, { type: "merge", body: { metadata: { labels } } }));
+  const body = { spec: { resourceRef: { name: null, matchLabels: labels } } };
+  await settle(client().patch(gslbType, { ...ref, name: "app" }, { type: "merge", body }));
+  for (const name of manyNames) {
+    await settle(createGslb(client(), name, { strategy: { type: "roundRobin" } }), 500);
+    assert.deepEqual(answer("chosen"), served);
+  }
 });
 
 test("more new Gslbs than the caches can hold are served, even if their Ingresses come last", async () => {

@@ -1,20 +1,58 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { allocateCache, isBeforeCutoff } from "./allocate-cache.ts";
+import { allocateCache, isBeforeCutoff, type CacheDemand, type ReferenceKey } from "./allocate-cache.ts";
 
-/** The Gslbs (`g`) and Ingresses (`i`) that are cached if four fit. They are given in the order of their creation. */
-function cached(names: string) {
-  const demands = names.split(" ").map((name, since) => {
-    const kind = name.startsWith("g") ? "Gslb" : "Ingress";
-    return { kind, key: name, since, bytes: 10, usedAs: name, served: undefined };
+const kinds: Readonly<Record<string, string>> = { g: "Gslb", s: "Gslb", i: "Ingress", d: "DNSEndpoint" };
+
+/**
+ * The objects that are cached if four fit. They are given in the order of their creation. The Gslb `g1` names the Ingress `i1`,
+ * the Gslb `s1` selects it, and `d1` is a DNSEndpoint.
+ */
+function cached(names: string, used: readonly ReferenceKey[] = []): string {
+  const demands = names.split(" ").map((name, since): CacheDemand => {
+    const [letter, key] = [name[0]!, `demo/${name}`];
+    const wants = { g: [`demo/i${name[1]}`], s: [Number(name[1])] }[letter] ?? [];
+    const selectedAs = letter === "i" ? [Number(name[1])] : undefined;
+    return { kind: kinds[letter]!, key, since, bytes: 10, usedAs: key, selectedAs, wants, served: undefined };
   });
-  const namespaces = new Map([["demo", { demands, bytes: 10 * demands.length, creditBytes: 0 }]]);
-  const cutoff = allocateCache(namespaces, { limitBytes: 40, used: new Set() }).get("demo")!;
-  return demands.flatMap((demand) => (isBeforeCutoff(demand, cutoff) ? demand.key : [])).join(" ");
+  const [kept, keptInReverse] = [demands, demands.toReversed()].map((received) => {
+    const namespaces = new Map([["demo", { demands: received, bytes: 10 * demands.length, creditBytes: 0 }]]);
+    const cutoff = allocateCache(namespaces, { limitBytes: 40, used: new Set(used) }).get("demo")!;
+    return demands.flatMap((demand) => (isBeforeCutoff(demand, cutoff) ? demand.key.slice(5) : [])).join(" ");
+  });
+  assert.equal(keptInReverse, kept);
+  return kept!;
 }
 
-test("Gslbs without hosts leave up to half of the room to newer objects", () => {
+test("Gslbs without hosts leave up to half of the room to the objects that they refer to", () => {
   assert.equal(cached("g1 g2 g3 g4 i1 i2 i3"), "g1 g2 i1 i2");
   assert.equal(cached("g1 g2 g3 g4 i1"), "g1 g2 g3 i1");
-  assert.equal(cached("i1 i2 i3 i4 g1"), "i1 i2 i3 i4");
+  assert.equal(cached("i4 i3 i2 i1 g1 g2 g3 g4"), "i2 i1 g1 g2");
+});
+
+test("a new Gslb and the object that it refers to displace the newest objects that nothing refers to", () => {
+  assert.equal(cached("i1 i2 i3 i4 g1"), "i1 i2 i3 g1");
+  assert.equal(cached("i1 i2 i3 i4 i5 g5"), "i1 i2 i5 g5");
+  assert.equal(cached("i1 i2 i3 i4 i5 s4 g5"), "i4 i5 s4 g5");
+});
+
+test("a new Gslb displaces nothing that a served host may need", () => {
+  assert.equal(cached("i1 i2 i3 d1 g5 i5"), "i1 d1 g5 i5");
+  assert.equal(cached("g1 i1 d1 d2 d3 d4"), "d1 d2 d3 d4");
+  assert.equal(cached("i1 i2 i3 i4 g5 i5", [4]), "i1 i4 g5 i5");
+});
+
+test("a new Gslb's object is preferred in another namespace too", () => {
+  const demand = (key: string, since: number): CacheDemand => {
+    return { kind: "Ingress", key, since, bytes: 30, usedAs: key, selectedAs: [], served: undefined };
+  };
+  const gslb = { ...demand("b/app", 2), kind: "Gslb", bytes: 10, wants: ["a/new"] };
+  const namespaces = new Map([
+    ["a", { demands: [demand("a/old", 0), demand("a/new", 1)], bytes: 60, creditBytes: 0 }],
+    ["b", { demands: [gslb], bytes: 10, creditBytes: 0 }],
+  ]);
+  assert.equal(
+    allocateCache(namespaces, { limitBytes: 40, used: new Set() }).get("a")!.firstOmitted.key,
+    "a/old",
+  );
 });

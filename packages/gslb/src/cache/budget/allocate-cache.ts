@@ -9,12 +9,26 @@ const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
 /**
- * Gslbs without hosts may take this share of a namespace's free room, and the rest of them are deferred: they rank last.
- * If they took it all, the newer objects that they refer to would never be cached, and none of them would ever be served.
+ * Gslbs without hosts may take this share of the room that served hosts leave in a namespace, and the rest of them are deferred.
+ * If they took it all, the objects that they refer to would never be cached, and none of them would ever be served.
  */
 const idleGslbShare = 1 / 2;
-/** Later than any creation time, in milliseconds. */
-const deferredRank = 2 ** 50;
+/** The order in which a namespace's objects are cached. New Gslbs follow all that served hosts may need, so they cost no answer. */
+const tiers = {
+  used: 0,
+  maybeUsed: 1,
+  idle: 2,
+  wanted: 3,
+  maybeWanted: 4,
+  unused: 5,
+  deferred: 6,
+  deleted: 7,
+};
+/** More than any size, and than any creation time in milliseconds. */
+const ranksPerTier = 2 ** 48;
+
+/** An object key, or one of `selectorKeys`. */
+export type ReferenceKey = string | number;
 
 /** An object that an informer has received, whether or not it is cached. */
 export interface CacheDemand {
@@ -28,6 +42,10 @@ export interface CacheDemand {
    * so a Gslb's key also matches its DNSEndpoint.
    */
   readonly usedAs: string;
+  /** Its `labelKeys`. Absent if it can affect answers although no Gslb names or selects it, as a Gateway or a DNSEndpoint can. */
+  readonly selectedAs?: readonly number[] | undefined;
+  /** Only for a Gslb without hosts: the keys of the object that it refers to. */
+  readonly wants?: readonly ReferenceKey[];
   /** Only for a Gslb that has hosts in its stored or planned status. */
   readonly served: ServedGslb | undefined;
   /** The demand of the stored object, if `served` comes from a plan. */
@@ -38,7 +56,7 @@ export interface CacheDemand {
 
 export interface ServedGslb {
   /** The keys of the Gslb, of the object that it refers to and of its backend and proxy Services. */
-  readonly uses: readonly string[];
+  readonly uses: readonly ReferenceKey[];
   /** The ordinary size of these objects, which the record budget has already counted. */
   readonly creditBytes: number;
   /** What its hosts take of the total budget, without the views of peers, whose number can change. */
@@ -55,7 +73,9 @@ export interface NamespaceDemand {
 /** What the order of a namespace's objects depends on. */
 interface Ranking {
   /** The keys that served Gslbs use. */
-  readonly used: ReadonlySet<string>;
+  readonly used: ReadonlySet<ReferenceKey>;
+  /** The keys that Gslbs without hosts refer to, unless those are deferred. */
+  readonly wanted?: ReadonlySet<ReferenceKey>;
   /** The oldest Gslb that does not fit `idleGslbShare`. */
   readonly firstDeferred?: CacheDemand | undefined;
 }
@@ -74,31 +94,46 @@ export interface Cutoff extends Ranking {
  */
 export function allocateCache(
   namespaces: ReadonlyMap<string, NamespaceDemand>,
-  { limitBytes, used }: { readonly limitBytes: number; readonly used: ReadonlySet<string> },
+  { limitBytes, used }: { readonly limitBytes: number; readonly used: ReadonlySet<ReferenceKey> },
 ): ReadonlyMap<string, Cutoff> {
   const shareBytes = fairShare([...namespaces.values()].map(excessBytes), limitBytes);
-  const cutoffs = new Map<string, Cutoff>();
+  const wanted = new Set<ReferenceKey>();
+  const overflowing: { namespace: string; demands: CacheDemand[]; allowedBytes: number; ranking: Ranking }[] =
+    [];
   for (const [namespace, demand] of namespaces) {
-    if (excessBytes(demand) <= shareBytes) continue;
-    const allowedBytes = demand.creditBytes + shareBytes;
     const demands = [...demand.demands];
-    const ranking = { used, firstDeferred: firstDeferredGslb(demands, allowedBytes, used) };
-    cutoffs.set(namespace, { ...ranking, firstOmitted: firstBeyond(demands, allowedBytes, ranking)! });
+    const allowedBytes = demand.creditBytes + shareBytes;
+    const fits = excessBytes(demand) <= shareBytes;
+    const firstDeferred = fits ? undefined : firstDeferredGslb(demands, allowedBytes, used);
+    const ranking = { used, wanted, firstDeferred };
+    for (const each of demands)
+      if (each.wants !== undefined && tierOf(each, ranking) <= tiers.idle)
+        for (const key of each.wants) wanted.add(key);
+    if (!fits) overflowing.push({ namespace, demands, allowedBytes, ranking });
   }
-  return cutoffs;
+  // A Gslb can refer to another namespace, so `wanted` is complete only now.
+  return new Map(
+    overflowing.map(({ namespace, demands, allowedBytes, ranking }) => [
+      namespace,
+      { ...ranking, firstOmitted: firstBeyond(demands, allowedBytes, ranking)! },
+    ]),
+  );
 }
 
 function firstDeferredGslb(
   demands: readonly CacheDemand[],
   allowedBytes: number,
-  used: ReadonlySet<string>,
+  used: ReadonlySet<ReferenceKey>,
 ): CacheDemand | undefined {
+  const ranking = { used };
   let freeBytes = allowedBytes;
   const idle: CacheDemand[] = [];
-  for (const demand of demands)
-    if (isUsed(demand, used)) freeBytes -= demand.bytes;
-    else if (demand.kind === "Gslb" && demand.isDeleted !== true) idle.push(demand);
-  return firstBeyond(idle, idleGslbShare * freeBytes, { used });
+  for (const demand of demands) {
+    const tier = tierOf(demand, ranking);
+    if (tier < tiers.idle) freeBytes -= demand.bytes;
+    else if (tier === tiers.idle) idle.push(demand);
+  }
+  return firstBeyond(idle, idleGslbShare * freeBytes, ranking);
 }
 
 /** The first demand that does not fit. It sorts the distinct ranks and then one rank's demands, which is faster than sorting all. */
@@ -147,20 +182,28 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
 }
 
 /**
- * Objects that served Gslbs use come first, and the smallest of them first, so that one that is inflated does not displace
- * the EndpointSlices. The others are ordered by age, so that new ones displace nothing but deferred Gslbs.
+ * Of the objects that Gslbs name, the smallest come first, so that one that is inflated does not displace the others. The other
+ * tiers are ordered by age, so that a new object displaces none of its own tier.
  */
-function rankOf(demand: CacheDemand, { used, firstDeferred }: Ranking): number {
-  const { kind, bytes, since, isDeleted } = demand;
-  if (isUsed(demand, used)) return bytes - Number.MAX_SAFE_INTEGER;
-  // A deleted Gslb that serves nothing must not displace an existing object.
-  if (isDeleted === true) return Number.MAX_SAFE_INTEGER;
-  if (kind !== "Gslb" || firstDeferred === undefined) return since;
-  return (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0 ? since : deferredRank + since;
+function rankOf(demand: CacheDemand, ranking: Ranking): number {
+  const tier = tierOf(demand, ranking);
+  return tier * ranksPerTier + (tier === tiers.used || tier === tiers.wanted ? demand.bytes : demand.since);
 }
 
-function isUsed({ served, usedAs, isDeleted }: CacheDemand, used: ReadonlySet<string>): boolean {
-  return served !== undefined || (isDeleted !== true && used.has(usedAs));
+function tierOf(demand: CacheDemand, { used, wanted, firstDeferred }: Ranking): number {
+  const { kind, since, usedAs, selectedAs } = demand;
+  if (demand.served !== undefined) return tiers.used;
+  // A deleted Gslb that serves nothing must not displace an existing object.
+  if (demand.isDeleted === true) return tiers.deleted;
+  if (used.has(usedAs)) return tiers.used;
+  if (kind === "Gslb") {
+    const fits =
+      firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;
+    return fits ? tiers.idle : tiers.deferred;
+  }
+  if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
+  if (wanted?.has(usedAs) === true) return tiers.wanted;
+  return selectedAs.some((key) => wanted?.has(key)) ? tiers.maybeWanted : tiers.unused;
 }
 
 function byKey(a: CacheDemand, b: CacheDemand): number {

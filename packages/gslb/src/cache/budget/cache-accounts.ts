@@ -1,6 +1,6 @@
 import { parseObjectKey } from "@meridian/kube";
 import { peerViewBytes } from "../../resources/record-cost.ts";
-import { excessBytes, type CacheDemand, type NamespaceDemand } from "./allocate-cache.ts";
+import { excessBytes, type CacheDemand, type NamespaceDemand, type ReferenceKey } from "./allocate-cache.ts";
 
 interface Account {
   readonly demands: Set<CacheDemand>;
@@ -51,8 +51,8 @@ export class CacheAccounts {
   }
 
   /** The keys that served Gslbs use. */
-  usedKeys(): ReadonlySet<string> {
-    const keys = new Set<string>();
+  usedKeys(): ReadonlySet<ReferenceKey> {
+    const keys = new Set<ReferenceKey>();
     for (const { demands } of this.#accounts.values())
       for (const { served } of demands) for (const key of served?.uses ?? []) keys.add(key);
     return keys;

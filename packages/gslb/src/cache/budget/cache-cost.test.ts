@@ -30,6 +30,50 @@ test("a numeric key counts as eight more values, unlike other digits", () => {
   assert.deepEqual(['{"34":""}', '{"v4":"34"}', '{"a":"12:00"}'].map(ofJson), [744, 616, 616]);
 });
 
+test("objects that a Gslb can depend on without naming them need no reference", () => {
+  const needsReference = (kind: string, fields: object = {}) =>
+    cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), kind).selectedAs !==
+    undefined;
+  for (const kind of ["Ingress", "HTTPRoute", "Service", "EndpointSlice"])
+    assert.equal(needsReference(kind), true, kind);
+  for (const kind of ["DNSEndpoint", "Gateway", "VirtualService", "HTTPProxy"])
+    assert.equal(needsReference(kind), false, kind);
+  for (const type of ["LoadBalancer", "ExternalName"])
+    assert.equal(needsReference("Service", { spec: { type } }), false, type);
+  const labels = { "acme.cert-manager.io/http01-solver": "true" };
+  assert.equal(needsReference("Ingress", { metadata: { labels } }), false);
+});
+
+test("a Gslb shares a key with the objects that it may select, and with the Services of an IngressRoute", () => {
+  const demandOf = (kind: string, fields: object) =>
+    cacheDemandOf(
+      { apiVersion: "v1", kind, metadata: { namespace: "demo" }, ...fields },
+      new Uint8Array(),
+      kind,
+    );
+  const mayUse = (resourceRef: object, kind: string, labels: object, namespace = "demo") => {
+    const { selectedAs } = demandOf(kind, { metadata: { namespace, labels } });
+    return demandOf("Gslb", { spec: { resourceRef } }).wants!.some((key) =>
+      selectedAs!.includes(key as number),
+    );
+  };
+  const ingress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
+  const byLabel = { ...ingress, matchLabels: { app: "a" } };
+  const many = Object.fromEntries(names(17).map((name) => [name, ""]));
+  assert.deepEqual(
+    [{ app: "a", tier: "web" }, { app: "b" }, {}, many].map((labels) => mayUse(byLabel, "Ingress", labels)),
+    [true, false, false, true],
+  );
+  assert.equal(mayUse(byLabel, "Service", { app: "a" }), false);
+  assert.equal(mayUse(byLabel, "Ingress", { app: "a" }, "other"), false);
+  const byAbsence = { ...ingress, matchExpressions: [{ key: "app", operator: "DoesNotExist" }] };
+  assert.equal(mayUse(byAbsence, "Ingress", {}), true);
+  assert.equal(
+    mayUse({ apiVersion: "traefik.io/v1alpha1", kind: "IngressRoute", name: "a" }, "Service", {}),
+    true,
+  );
+});
+
 test("a deleted Gslb has credit only for the hosts that it serves", () => {
   const identity = { namespace: "demo", name: "app", uid: "1", createdAt: "" };
   const gslb = deletedGslb({

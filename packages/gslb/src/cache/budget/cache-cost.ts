@@ -1,12 +1,16 @@
-import { objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
+import { objectKey, type EndpointSlice, type KubeObject, type Service } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { exposureIndexBytes } from "../exposure-index.ts";
 import { labelIndexBytes } from "../label-index.ts";
 import { lookupBytes } from "../../references/addresses/exposed-addresses.ts";
+import { solverLabel } from "../../references/certificate-requests.ts";
+import { isExposed } from "../../references/exposed-services.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { servedBytes } from "../../resources/record-cost.ts";
-import type { CacheDemand, ServedGslb } from "./allocate-cache.ts";
+import { namespaceOf } from "../../tasks/namespace-of.ts";
+import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
+import { labelKeys, selectorKeys } from "./selector-keys.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
 const entryBytes = 600;
@@ -16,6 +20,8 @@ const gslbFactor = 3;
 const idleGslbBytes = 12_000;
 /** V8 stores a numeric key in an array with gaps, which costs as much as this many values. */
 const numericKeyValues = 8;
+/** A namespace, a slash and a name. A longer reference is not kept, because an omitted Gslb's demand stays in memory. */
+const keyLengthMax = 63 + 1 + 253;
 const codeOf = (character: string): number => character.charCodeAt(0);
 const [comma, brace, colon, quote] = [codeOf(","), codeOf("{"), codeOf(":"), codeOf('"')];
 const [zero, nine] = [codeOf("0"), codeOf("9")];
@@ -30,11 +36,35 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
     bytes:
       entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind) + lookupBytes(object),
     usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
+    selectedAs: needsReference(object, kind) ? labelKeys(object, kind) : undefined,
     served: undefined,
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);
-  return { ...demand, served, bytes: gslbFactor * demand.bytes + (served === undefined ? idleGslbBytes : 0) };
+  const bytes = gslbFactor * demand.bytes;
+  if (served !== undefined) return { ...demand, served, bytes };
+  return { ...demand, bytes: bytes + idleGslbBytes, wants: referenceKeys(object) };
+}
+
+/** A Gslb's status does not name the Services that give it addresses, the aliases of its backends, or its ACME solvers. */
+function needsReference(object: KubeObject, kind: string): boolean {
+  if (kind === "Service") {
+    const { spec } = object as Service;
+    return !isExposed(spec) && spec?.type !== "ExternalName";
+  }
+  const isRoute = kind === "Ingress" || kind.endsWith("Route");
+  return isRoute ? object.metadata.labels?.[solverLabel] === undefined : kind === "EndpointSlice";
+}
+
+function referenceKeys(gslb: Gslb): readonly ReferenceKey[] {
+  const target = referenceTarget(gslb);
+  if (target.by === "nothing") return [];
+  const { kind } = target.kind.objects;
+  const namespace = target.by === "selector" ? target.namespace : namespaceOf(target.key);
+  // Traefik needs even the Services with weight 0, which the status does not list.
+  const services = kind === "IngressRoute" ? selectorKeys(namespace, "Service", { requirements: [] }) : [];
+  if (target.by === "selector") return [...selectorKeys(namespace, kind, target.selector), ...services];
+  return target.key.length > keyLengthMax ? [] : [target.key, ...services];
 }
 
 /** The demand of a Gslb whose hosts are answered, although its stored status lists none yet. */
@@ -94,11 +124,9 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const servers = gslb.status?.servers ?? [];
   if (servers.length === 0) return undefined;
   const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
-  const target = referenceTarget(gslb);
-  const referenced = "key" in target ? [target.key] : [];
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
-    uses: [...new Set([objectKey(gslb.metadata), ...referenced, ...services, ...proxies])],
+    uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
     creditBytes: creditBytes(servers.length + services.size),
     heldBytes: servedBytes(gslb),
     heldHosts: servers.length,
