@@ -3,11 +3,16 @@ import type { Problem } from "./fleet-model.ts";
 
 /** The objects that exceed a cluster's memory budget. A refused Gslb is left out, because its condition says the same. */
 export function budgetProblems({ name, published }: ClusterFacts): readonly Problem[] {
-  return (published?.overBudget ?? [])
+  const { overBudget = [], overBudgetGslbs = 0 } = published ?? {};
+  // Ignored objects of other kinds may serve no names, and neither may a legacy or deleted Gslb.
+  const lacksNames = (kind: string, limit: string): boolean =>
+    limit === "cache"
+      ? kind === "Gslb" && overBudgetGslbs > 0
+      : limit !== "map" && (kind === "Zone" || kind === "DNSEndpoint");
+  return overBudget
     .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache" || limit === "map")
     .map(({ kind, limit, message }) => ({
-      // The peers answer a zone's refused hosts, so the answers are split.
-      severity: kind === "Zone" ? "error" : "warning",
+      severity: lacksNames(kind, limit) ? "error" : "warning",
       reason: "OverBudget",
       cluster: name,
       message: `in ${name}, ${message}`,

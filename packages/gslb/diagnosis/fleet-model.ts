@@ -74,6 +74,8 @@ export interface Cluster {
   readonly share: number;
   /** How many hosts have a Gslb here, how many of those are healthy, and how many are answered with this cluster. */
   readonly hosts: { readonly declared: number; readonly healthy: number; readonly answered: number };
+  /** How many Gslbs the memory budget refuses in whole or in part, or ignores. `hosts` lacks their refused hosts. Absent if there are none. */
+  readonly overBudgetGslbs?: number;
   /** Whether a drain is in force for all hosts, or only for some. */
   readonly drained?: "all" | "some";
   /** Set while all of those drains are gradual moves, so that it still gets traffic. */

@@ -47,6 +47,23 @@ test("a drain is listed once although the clusters' clocks differ", () => {
   ]);
 });
 
+test("a Gslb over the budget is an error only if it lacks hosts", () => {
+  const fault = { type: "Accepted", status: "False", reason: "OverBudget", hosts: ["app"] } as const;
+  const gslbFaults = [
+    { ...fault, gslb: "demo/a", message: "1 of 1 hosts are served, without health checks: ..." },
+    { ...fault, gslb: "demo/b", message: "1 of 2 hosts are served: ..." },
+  ];
+  const { problems } = fleetSummary(
+    { clusters: [{ ...cluster("eu", []), gslbFaults }], unmatched: [] },
+    [],
+    now,
+  );
+  assert.deepEqual(
+    problems.map(({ severity, message }) => `${severity} ${message.split(" ")[1]}`),
+    ["error demo/b", "warning demo/a"],
+  );
+});
+
 test("two drains of one cluster with different expiries are both listed", () => {
   const later = { ...stored, until: until + 60_000, source: "ConfigMap k8gb/later" };
   assert.deepEqual(

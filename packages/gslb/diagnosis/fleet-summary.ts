@@ -46,6 +46,7 @@ export function fleetSummary(
         stateReason,
         namespace,
         version: published?.version,
+        overBudgetGslbs: published?.overBudgetGslbs,
         drained,
         moving,
         flapping: flapping.includes(name) || undefined,
@@ -212,6 +213,11 @@ function summaryText(fleet: Omit<Fleet, "summary">): string {
       difference?.cause === "DuplicateGeoTag" ? [`two clusters have the geo tag ${difference.geoTag}`] : [],
     ),
     ...(hosts.down > 0 ? [`${counted(hosts.down, "host")} ${hosts.down === 1 ? "is" : "are"} down`] : []),
+    ...clusters.flatMap(({ name, overBudgetGslbs: count }) =>
+      count
+        ? [`${counted(count, "Gslb")} in ${name} ${count === 1 ? "is" : "are"} over the memory budget`]
+        : [],
+    ),
     ...(removedCount
       ? [`${counted(removedCount, "host")} ${removedCount === 1 ? "was" : "were"} recently removed`]
       : []),

@@ -9,6 +9,7 @@ import {
   fewerAddressesText,
   isMapTruncation,
   isTooLarge,
+  lacksHostsForBudget,
 } from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -179,13 +180,14 @@ function removalProblems(removed: readonly RemovedHosts[]): readonly Problem[] {
   ];
 }
 
-/** One problem per reason. `PeersReachable` is skipped if the published links already show it. */
+/** One problem per reason and severity. `PeersReachable` is skipped if the published links already show it. */
 export function gslbProblems(
   { name, published }: ClusterFacts,
   faults: readonly GslbFault[],
 ): readonly Problem[] {
   const shown = faults.filter(({ type }) => published === undefined || type !== "PeersReachable");
-  return groupBy(shown, ({ type, reason }) => `${type} ${reason}`).map((group) => {
+  const lacksHosts = ({ message, hosts }: GslbFault): boolean => lacksHostsForBudget(message, hosts.length);
+  return groupBy(shown, (fault) => `${fault.type} ${fault.reason} ${lacksHosts(fault)}`).map((group) => {
     const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
     const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
     const isSplit = type === "AnswersAgree";
@@ -193,7 +195,7 @@ export function gslbProblems(
     const failsCheck = faults.some((each) => each.gslb === gslb && each.reason === "HealthCheckFailing");
     const cause = type === "Healthy" && failsCheck ? "HealthCheckFailing" : causeOf(reason, message);
     return {
-      severity: isSplit ? "error" : "warning",
+      severity: isSplit || lacksHosts(group[0]) ? "error" : "warning",
       reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
       cluster: name,
       message: `Gslb ${gslb} in ${name}: ${text}${more}`,

@@ -77,6 +77,8 @@ export function describeCluster(
     };
   });
   const overBudget = overBudgetObjects({ cache, budget, networkBudgets });
+  const refusedGslbs = budget?.reading.refused.filter(({ kind }) => kind === "Gslb").length ?? 0;
+  const overBudgetGslbs = refusedGslbs + (cache.budget?.reading.ignoredGslbs ?? 0);
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -86,13 +88,14 @@ export function describeCluster(
     missingPermissions: missingPermissions?.() ?? [],
     zones,
     ...(overBudget.length > 0 && { overBudget }),
+    ...(overBudgetGslbs > 0 && { overBudgetGslbs }),
   };
 }
 
-/** Gslbs come last, because their conditions report them too. */
+/** Refused Gslbs come last, because their conditions report them too. Ignored ones get no condition. */
 export function overBudgetObjects(budgets: Budgets): readonly OverBudgetObject[] {
   const rank = ({ kind, limit }: OverBudgetObject): number =>
-    limit === "cache" || limit === "map" ? 1 : refusedKindRanks[kind]!;
+    limit === "cache" ? Number(kind !== "Gslb") : limit === "map" ? 1 : refusedKindRanks[kind]!;
   return [...budgetReadings(budgets).values()]
     .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))

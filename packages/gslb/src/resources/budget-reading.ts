@@ -3,6 +3,8 @@ export interface BudgetReading {
   readonly limitBytes: number;
   readonly usedBytes: number;
   readonly refused: readonly OverBudgetObject[];
+  /** Only for the informer caches, whose `refused` has one object per namespace. */
+  readonly ignoredGslbs?: number;
 }
 
 /** The use of a further limit within a budget, which can be reached before the budget's own. */
@@ -29,6 +31,9 @@ export interface OverBudgetObject {
 /** The remedy for the limits that follow the cache budget. */
 export const raiseCacheLimit =
   "raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
+
+/** Part of the message for an object that is not cached, by which `lacksHostsForBudget` recognizes it. */
+export const cacheOmissionText = "because its namespace exceeds its part of";
 
 /** Part of the message for a truncated map, by which `isMapTruncation` recognizes it. */
 export const mapTruncationText = "entries, and the operator ignores the rest";

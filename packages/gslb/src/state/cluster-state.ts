@@ -36,6 +36,8 @@ export interface ClusterState {
   readonly replicaFaults?: readonly ReplicaFault[];
   /** Up to 20 objects that exceed the memory budget. Absent if none does. */
   readonly overBudget?: readonly OverBudgetObject[];
+  /** How many Gslbs the budget refuses in whole or in part, or does not cache. Absent if there are none. */
+  readonly overBudgetGslbs?: number;
   /** Absent if none is configured. */
   readonly witnesses?: readonly WitnessState[];
   /** The operator's own CRDs that have been deleted. Absent if there are none. */
@@ -159,6 +161,7 @@ const stateSchema = objectOf<ClusterState>({
       }),
     ),
   ),
+  overBudgetGslbs: v.optional(finite),
   witnesses: v.optional(
     v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),
   ),

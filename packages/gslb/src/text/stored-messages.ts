@@ -1,4 +1,4 @@
-import { mapTruncationText } from "../resources/budget-reading.ts";
+import { cacheOmissionText, mapTruncationText } from "../resources/budget-reading.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
@@ -69,6 +69,12 @@ export function isTooLarge(message = ""): boolean {
 /** Whether a message includes a result of `truncationOf`. */
 export function isMapTruncation(message: string): boolean {
   return message.includes(mapTruncationText);
+}
+
+/** Whether a Gslb's condition says that the memory budget keeps hosts from being served, and not only addresses or checks. */
+export function lacksHostsForBudget(message: string, servedHosts: number): boolean {
+  const [, served, wanted] = /^(\d+) of (\d+) hosts are served/.exec(message) ?? [];
+  return served !== wanted || (servedHosts === 0 && message.includes(cacheOmissionText));
 }
 
 /** Who rejected a write, given the error's message. */

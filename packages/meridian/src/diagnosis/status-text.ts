@@ -90,6 +90,8 @@ function notesOf(cluster: Cluster, fleet: Fleet): readonly string[] {
   const notes: string[] = [];
   if (drained !== undefined)
     notes.push(`${moving ?? "drained"}${drained === "all" ? "" : " for some hosts"}`);
+  if (cluster.overBudgetGslbs !== undefined)
+    notes.push(`Gslbs over the memory budget: ${cluster.overBudgetGslbs}`);
   if (flapping) notes.push("flapping");
   if (detail === "basic") notes.push("publishes no decisions: k8gb or an older version");
   if (state === "unread")

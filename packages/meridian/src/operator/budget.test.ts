@@ -8,6 +8,7 @@ import {
   requestEntityTooLarge,
   type ResourceType,
 } from "@meridian/kube";
+import { statusText } from "../diagnosis/status-text.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
@@ -88,6 +89,22 @@ async function open(budget: Record<string, string> = {}) {
       ),
   };
 }
+
+test("status counts the refused Gslbs, and their missing hosts are an error", async () => {
+  const { settle, createApp, setHosts, view } = await open();
+  await setHosts("app", 70);
+  for (const name of ["b", "c"]) await settle(createApp(name));
+  const fleet = (await view()).fleet();
+  assert.equal(
+    fleet.summary,
+    "1 cluster serves 71 hosts; 2 Gslbs in eu are over the memory budget; 1 problem.",
+  );
+  assert.deepEqual(
+    fleet.problems.map(({ severity, reason }) => [severity, reason]),
+    [["error", "OverBudget"]],
+  );
+  assert.match(statusText(fleet, undefined).join("\n"), /71\/71 .* Gslbs over the memory budget: 2$/m);
+});
 
 test("a Gslb that grows past the budget keeps its hosts and follows their health, also after a restart", async () => {
   const { fleet, cluster, settle, answer, accepted, refused, setHosts } = await open();

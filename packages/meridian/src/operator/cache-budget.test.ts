@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, type DnsEndpoint, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
 import {
   configMapType,
   endpointSliceType,
@@ -63,6 +63,12 @@ async function open(budget = {}) {
         .operator.readings.budgets!.get("cache")!
         .refused.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`)
         .sort(),
+    status: async () => {
+      const reading = readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]);
+      const { clusters, problems } = (await fleet.complete(reading)).fleet();
+      const errors = problems.filter(({ severity }) => severity === "error");
+      return [clusters[0]!.overBudgetGslbs, errors.map(({ reason }) => reason)];
+    },
     refusedGslbs: () =>
       cluster()
         .operator.readings.budgets!.get("records")!
@@ -158,6 +164,26 @@ test("new Gslbs are served although older objects that nothing refers to fill th
     const unanswered = ["app", ...manyNames].filter((name) => answer(name).length === 0);
     assert.deepEqual([unanswered, refused()], [[], ["Ingress demo/i"]]);
   }
+});
+
+test("status counts ignored Gslbs and reports an error, unlike for objects that nothing refers to", async () => {
+  const { fleet, client, settle, flood, status, refused } = await open();
+  await flood("demo", "abcdef");
+  assert.deepEqual(await status(), [undefined, []]);
+  const annotations = padding;
+  await settle(createGslb(client(), "large", { strategy: { type: "roundRobin" }, annotations }));
+  assert.deepEqual([refused(), await status()], [["Gslb demo/large"], [1, ["OverBudget"]]]);
+  const events = await fleet.complete(client().list(eventType, { namespace: "demo" }));
+  assert.match(JSON.stringify(events), /Gslb demo\/large is ignored/);
+});
+
+test("status reports an error for a Gslb that has no hosts because its Ingress is ignored", async () => {
+  const { client, settle, status } = await open();
+  await settle(createIngress(client(), "large"));
+  const body = { spec: { tls: Array.from({ length: 40_000 }, () => ({})) } };
+  await settle(client().patch(ingressType, { namespace: "demo", name: "large" }, { type: "merge", body }));
+  await settle(createGslb(client(), "large", { strategy: { type: "roundRobin" } }));
+  assert.deepEqual(await status(), [undefined, ["KindUnreadable"]]);
 });
 
 test("new Gslbs do not displace the Ingress that a served Gslb selects", async () => {

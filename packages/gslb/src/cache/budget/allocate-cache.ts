@@ -176,6 +176,12 @@ export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "deman
   return Math.max(0, bytes - creditBytes);
 }
 
+/** The omitted object that a report names. It is a Gslb if one is omitted, because that is what users miss. */
+export function reportedDemand(cutoff: Cutoff): CacheDemand {
+  const { firstOmitted, firstDeferred = firstOmitted } = cutoff;
+  return firstOmitted.kind === "Gslb" || isBeforeCutoff(firstDeferred, cutoff) ? firstOmitted : firstDeferred;
+}
+
 export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
   const { firstOmitted } = cutoff;
   return (rankOf(demand, cutoff) - rankOf(firstOmitted, cutoff) || byKey(demand, firstOmitted)) < 0;

@@ -7,7 +7,7 @@ import {
 } from "@meridian/controller";
 import { apiVersionOf, objectKey, parseObjectKey, type KubeObject } from "@meridian/kube";
 import { mebibytesText } from "../../config/budget-config.ts";
-import type { BudgetReading } from "../../resources/budget-reading.ts";
+import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
@@ -19,6 +19,7 @@ import {
   cacheLimitBytes,
   chargedBytes,
   isBeforeCutoff,
+  reportedDemand,
   type CacheDemand,
   type CacheLimits,
   type Cutoff,
@@ -91,6 +92,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   readonly #runtime: InformerRuntime;
   readonly #options: CacheBudgetOptions;
   readonly #tracked = new Map<object, Tracked>();
+  /** The informers for Gslbs, by API group. */
+  readonly #gslbs = new Map<string, Tracked>();
   readonly #accounts: CacheAccounts;
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
   #grownBytes = 0;
@@ -108,20 +111,34 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#accounts = new CacheAccounts(options.limits.totalBytes);
   }
 
-  /** Names the first omitted object of each namespace. */
+  /** Names one omitted object of each namespace. */
   get reading(): BudgetReading {
-    const refused = [...this.#cutoffs].map(([namespace, { firstOmitted }]) => {
-      const { kind, key } = firstOmitted;
+    const refused = [...this.#cutoffs].map(([namespace, cutoff]) => {
+      const demand = reportedDemand(cutoff);
+      const { kind, key } = demand;
       return {
         kind,
         namespace,
         name: parseObjectKey(key).name,
         limit: "cache",
-        message: this.#describe(firstOmitted),
+        message: this.#describe(demand),
       };
     });
     const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
-    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes, refused: [...refused, ...truncated] };
+    return {
+      limitBytes: this.limitBytes,
+      usedBytes: this.#usedBytes,
+      refused: [...refused, ...truncated],
+      ignoredGslbs: this.#ignoredGslbs,
+    };
+  }
+
+  /** A legacy Gslb has no effect beside a canonical one with its name. */
+  get #ignoredGslbs(): number {
+    const canonical = this.#gslbs.get(gslbType.group);
+    return [...this.#gslbs.values()].flatMap((tracked) =>
+      missingKeys(tracked).filter((key) => tracked === canonical || canonical?.demands.has(key) !== true),
+    ).length;
   }
 
   /** The size that the caches may have now. */
@@ -189,6 +206,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       },
     });
     const tracked = this.#track(informer);
+    if (options.type.kind === gslbType.kind) this.#gslbs.set(options.type.group, tracked);
     return informer;
   }
 
@@ -270,7 +288,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       .map((tracked) => {
         const isMissing = (key: string): boolean =>
           this.#hasRoom(tracked, key) && !tracked.informer.lister.has(key);
-        const missing = [...tracked.omitted, ...tracked.returning].filter(isMissing);
+        const missing = missingKeys(tracked).filter(isMissing);
         return () => !missing.some(isMissing);
       });
     return () => checks.every((check) => check());
@@ -376,8 +394,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     for (const namespace of before.keys())
       if (!this.#cutoffs.has(namespace))
         this.#runtime.log.info("a namespace fits the cache budget again", { namespace });
-    for (const [namespace, { firstOmitted }] of this.#cutoffs)
-      if (!before.has(namespace)) this.#report(firstOmitted);
+    for (const [namespace, cutoff] of this.#cutoffs) {
+      const [demand, last] = [reportedDemand(cutoff), before.get(namespace)];
+      if (last === undefined || (demand.kind === "Gslb" && reportedDemand(last).kind !== "Gslb"))
+        this.#report(demand);
+    }
   }
 
   #trackedOf(demand: CacheDemand): Tracked {
@@ -440,8 +461,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       : "is ignored, and other objects may be too";
     const remedy = isDeleted ? "use shorter grace periods" : "delete or shrink objects";
     return (
-      `${kind} ${key} ${effect}, because its namespace exceeds its part of the ${limitText} for informer caches ` +
+      `${kind} ${key} ${effect}, ${cacheOmissionText} the ${limitText} for informer caches ` +
       `(${setting}); ${remedy} there, or raise the operator's memory limit or that setting`
     );
   }
+}
+
+/** The objects that exist but cannot be read from the informer. */
+function missingKeys({ informer, omitted, returning }: Tracked): readonly string[] {
+  return [...new Set([...omitted, ...returning])].filter((key) => !informer.lister.has(key));
 }
