@@ -55,7 +55,7 @@ const gslbConditions: readonly Condition[] = [
         "OverBudget",
         "False",
         "The Gslb exceeds the [memory budget](../budget.md). It keeps the hosts in its status, and gets no new ones.",
-        "Remove hosts or addresses, or raise the operator's memory limit or the setting in the message.",
+        "Remove hosts or addresses, or raise the limits that the message names.",
       ],
       [
         "TooManyRecords",

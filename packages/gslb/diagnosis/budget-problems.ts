@@ -19,7 +19,7 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
       remedy:
         limit === "map"
           ? "Remove unused entries from that field."
-          : `${shrinkAdvice(kind, limit)}, or raise the operator's memory limit or the setting in the message.`,
+          : `${shrinkAdvice(kind, limit)}, or raise the limits that the message names.`,
     }));
 }
 

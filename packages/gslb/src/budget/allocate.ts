@@ -1,8 +1,8 @@
-import type { BudgetConfig } from "../config/budget-config.ts";
+import type { BudgetConfig, LimitName } from "../config/budget-config.ts";
 
 export type BudgetLimits = Pick<
   BudgetConfig,
-  "totalBytes" | "namespaceBytes" | "objectBytes" | "hasDefaultLimits"
+  "totalBytes" | "namespaceBytes" | "objectBytes" | "memoryBytes" | "explicitLimits"
 >;
 
 /** The memory that an object needs to be served in full. */
@@ -29,7 +29,7 @@ export interface Demand {
 
 /** What an object gets instead of its demand, and the limit that is the reason. */
 export interface Refusal {
-  readonly limit: Exclude<keyof BudgetLimits, "hasDefaultLimits">;
+  readonly limit: Exclude<LimitName, "cacheBytes">;
   readonly grantedBytes: number;
 }
 

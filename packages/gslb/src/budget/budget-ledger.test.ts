@@ -31,15 +31,31 @@ for (const [otherMiB, neededMiB] of [
     assert.notEqual(refusal(neededMiB - 64, otherMiB), undefined);
   });
 
-test("a refusal names no memory limit if a setting overrides the defaults", () => {
-  assert.match(refusal(256, 1, { MERIDIAN_BUDGET_OBJECT_MIB: "5" })!, /or that setting$/);
-});
+for (const [limitMiB, settings, remedy] of [
+  [512, { MIB: 9 }, "MERIDIAN_BUDGET_MIB to 256"],
+  [256, { MIB: 9 }, "MERIDIAN_BUDGET_MIB to 256 and the operator's memory limit to 384 MiB"],
+  [512, { NAMESPACE_MIB: 20 }, "MERIDIAN_BUDGET_NAMESPACE_MIB to 224"],
+  [256, { OBJECT_MIB: 5 }, "MERIDIAN_BUDGET_OBJECT_MIB to 224 and the operator's memory limit to 384 MiB"],
+  [
+    512,
+    { MIB: 100, NAMESPACE_MIB: 20, OBJECT_MIB: 300 },
+    "MERIDIAN_BUDGET_NAMESPACE_MIB to 224 and MERIDIAN_BUDGET_MIB to 224",
+  ],
+] as const)
+  test(`under ${limitMiB} MiB with ${JSON.stringify(settings)}, a refusal names settings that admit the object`, () => {
+    const set = Object.fromEntries(
+      Object.entries(settings).map(([name, value]) => [`MERIDIAN_BUDGET_${name}`, `${value}`]),
+    );
+    assert.equal(refusal(limitMiB, 1, set)!.split(", or raise ")[1], remedy);
+    for (const [, name, value] of remedy.matchAll(/(MERIDIAN\w+) to (\d+)/g)) set[name!] = value!;
+    assert.equal(refusal(Number(/(\d+) MiB/.exec(remedy)?.[1] ?? limitMiB), 1, set), undefined);
+  });
 
 for (const kind of ["Gslb", "DNSEndpoint"] as const)
   test(`further refused ${kind}s need no allocation, and are admitted once there is room`, async () => {
     const simulation = new Simulation({ seed: 1 });
     const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-    const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 1_000, hasDefaultLimits: true };
+    const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 1_000 };
     const ledger = new BudgetLedger(runtime, limits);
     const demand = (at: number) => ({
       kind,
@@ -75,7 +91,7 @@ for (const kind of ["Gslb", "DNSEndpoint"] as const)
 function countingLedger() {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 900, hasDefaultLimits: true };
+  const limits = { totalBytes: 2_000, namespaceBytes: 1_000, objectBytes: 900 };
   const ledger = new BudgetLedger(runtime, limits);
   const counts = { visits: 0 };
   const gslb = (at: number, bytes: number, namespace = "tenant") =>
@@ -176,7 +192,7 @@ test("served hosts that take a namespace past its limit can change which of its 
 });
 
 test("a request gets what a new allocation would grant, whatever came before it", () => {
-  const limits = { totalBytes: 100, namespaceBytes: 90, objectBytes: 60, hasDefaultLimits: true };
+  const limits = { totalBytes: 100, namespaceBytes: 90, objectBytes: 60 };
   const { runtime } = testApi({ types: [] });
   const step = fc.record({
     action: fc.constantFrom("resize", "resize", "repeat", "repeat", "serve", "unserve", "release", "cache"),
@@ -213,7 +229,12 @@ test("a request gets what a new allocation would grant, whatever came before it"
 });
 
 test("the largest namespace and object are reported against their limits, without refused objects and zones", () => {
-  const limits = { totalBytes: 1_000, namespaceBytes: 100, objectBytes: 60 };
+  const limits = {
+    totalBytes: 1_000,
+    namespaceBytes: 100,
+    objectBytes: 60,
+    explicitLimits: ["objectBytes"],
+  } as const;
   const ledger = new BudgetLedger(testApi({ types: [] }).runtime, limits);
   for (const [kind, namespace, name, bytes] of [
     ["Gslb", "a", "one", 40],

@@ -2,7 +2,7 @@ import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
-import { mebibyte, mebibytesText, memoryLimitFor } from "../config/budget-config.ts";
+import { mebibyte, mebibytesText, raiseLimitsText } from "../config/budget-config.ts";
 import type { BudgetReading, OverBudgetObject, SubLimit } from "../resources/budget-reading.ts";
 import {
   allocate,
@@ -40,7 +40,7 @@ interface Described {
   readonly demand: Demand;
   readonly limit: Refusal["limit"];
   readonly cacheBytes: number;
-  readonly neededBytes: number;
+  readonly remedy: string;
 }
 
 /** Keeps every object's demand, and allocates the budget again when that can make a difference. */
@@ -57,6 +57,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
   #heldBytes = 0;
   #cacheBytes = 0;
+  #wantedCacheBytes = 0;
   #isOutdated = false;
   #isScheduled = false;
 
@@ -81,8 +82,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** The largest namespace and object. Their default limits are so close to the total that its alert covers them. */
   subLimits(): readonly SubLimit[] {
-    const { namespaceBytes, objectBytes, hasDefaultLimits } = this.#limits;
-    if (hasDefaultLimits === true) return [];
+    const { namespaceBytes, objectBytes, explicitLimits = [] } = this.#limits;
+    if (explicitLimits.every((limit) => limit === "cacheBytes")) return [];
     const granted = new ByteTotals();
     let namespace = { budget: "namespace", limitBytes: namespaceBytes, name: "", usedBytes: 0 };
     let object = { budget: "object", limitBytes: objectBytes, name: "", usedBytes: 0 };
@@ -102,8 +103,13 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return this.#limits.totalBytes - this.#cacheBytes;
   }
 
-  /** Sets the part of the total that the informer caches take. */
-  setCacheBytes(bytes: number): void {
+  /**
+   * Sets the part of the total that the informer caches take.
+   *
+   * @param wantedBytes what they would take of a larger total
+   */
+  setCacheBytes(bytes: number, wantedBytes: number = bytes): void {
+    this.#wantedCacheBytes = wantedBytes;
     this.#grants = undefined;
     this.#cacheBytes = bytes;
     if (this.#refused.size > 0 || this.#demanded.sum + bytes > this.#limits.totalBytes) this.#invalidate();
@@ -249,13 +255,12 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   #refuse(id: string, demand: Demand, refusal: Refusal): Described {
     const { limit, grantedBytes } = refusal;
     const cacheBytes = limit === "totalBytes" ? this.#cacheBytes : 0;
-    const namespaceBytes = demand.kind === "Zone" ? 0 : this.#demanded.of(demand.namespace);
-    const neededBytes = memoryLimitFor(this.#demanded.sum + this.#cacheBytes, namespaceBytes);
+    const remedy = this.#remedy(demand, limit);
     const old = this.#refused.get(id);
     const isSame = old?.demand === demand && old.limit === limit && old.object.grantedBytes === grantedBytes;
-    if (isSame && old.cacheBytes === cacheBytes && old.neededBytes === neededBytes) return old;
-    const object = this.#describe(demand, refusal, neededBytes);
-    const described = { object, demand, limit, cacheBytes, neededBytes };
+    if (isSame && old.cacheBytes === cacheBytes && old.remedy === remedy) return old;
+    const object = this.#describe(demand, refusal, remedy);
+    const described = { object, demand, limit, cacheBytes, remedy };
     this.#refused.set(id, described);
     if (old?.object.grantedBytes !== grantedBytes || old.object.message !== object.message)
       this.#changed.set(id, object);
@@ -264,33 +269,36 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return described;
   }
 
+  /** The limits under which this object fits beside all others, including refused ones. */
+  #remedy({ kind, namespace, bytes }: Demand, limit: Refusal["limit"]): string {
+    const needed = {
+      objectBytes: kind === "Zone" ? 0 : bytes,
+      namespaceBytes: kind === "Zone" ? 0 : this.#demanded.of(namespace),
+      totalBytes: this.#demanded.sum + this.#wantedCacheBytes,
+    };
+    // An implied refusal can outlast its cause until the next allocation.
+    needed[limit] = Math.max(needed[limit], this.#limits[limit] + 1);
+    return raiseLimitsText(this.#limits, needed);
+  }
+
   #describe(
     { kind, namespace, name, bytes }: Demand,
     { limit, grantedBytes }: Refusal,
-    neededBytes: number,
+    remedy: string,
   ): RefusedObject {
     const limitText = mebibytesText(this.#limits[limit]);
     const cacheText =
       this.#cacheBytes > 0 ? `, of which informer caches take ${mebibytesText(this.#cacheBytes)}` : "";
-    const [label, problem, setting] = (
+    const [label, problem] = (
       {
-        objectBytes: ["object", `the limit per object is ${limitText}`, "MERIDIAN_BUDGET_OBJECT_MIB"],
-        namespaceBytes: [
-          "namespace",
-          `namespace ${namespace} would exceed its limit of ${limitText}`,
-          "MERIDIAN_BUDGET_NAMESPACE_MIB",
-        ],
-        totalBytes: [
-          "total",
-          `all objects would exceed the budget of ${limitText}${cacheText}`,
-          "MERIDIAN_BUDGET_MIB",
-        ],
+        objectBytes: ["object", `the limit per object is ${limitText}`],
+        namespaceBytes: ["namespace", `namespace ${namespace} would exceed its limit of ${limitText}`],
+        totalBytes: ["total", `all objects would exceed the budget of ${limitText}${cacheText}`],
       } as const
     )[limit];
-    const raised = this.#limits.hasDefaultLimits ? `to ${mebibytesText(neededBytes)}` : "or that setting";
     const message =
-      `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem} (${setting}); ` +
-      `remove names or addresses, or raise the operator's memory limit ${raised}`;
+      `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem}; ` +
+      `remove names or addresses, or ${remedy}`;
     return { kind, namespace, name, limit: label, grantedBytes, message };
   }
 }

@@ -5,7 +5,7 @@ import { BudgetLedger } from "./budget-ledger.ts";
 import { EndpointAdmission } from "./endpoint-admission.ts";
 
 test("a DNSEndpoint that is refused in full is decoded again only when it changes or gets room", () => {
-  const limits = { totalBytes: 4_000, namespaceBytes: 4_000, objectBytes: 4_000, hasDefaultLimits: true };
+  const limits = { totalBytes: 4_000, namespaceBytes: 4_000, objectBytes: 4_000 };
   const sizes: Record<string, number> = { "demo/a": 3, "demo/b": 3 };
   const versionOf = (key: string) => String(sizes[key]);
   const steps: string[] = [];

@@ -91,7 +91,6 @@ test("a Gslb whose new health check exceeds the budget does not evict the hosts 
     totalBytes,
     namespaceBytes: totalBytes,
     objectBytes: totalBytes,
-    hasDefaultLimits: false,
   });
   assert.ok(demands[0]!.bytes > demands[1]!.bytes);
   assert.deepEqual([...refusals.keys()], [demands[1]]);

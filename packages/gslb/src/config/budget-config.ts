@@ -14,9 +14,13 @@ export interface BudgetConfig {
   readonly peerBytes: number;
   /** How many peers the estimate of a host includes, unless more are discovered. */
   readonly peerCount: number;
-  /** Whether the limits for the total, a namespace and an object all follow the memory limit. */
-  readonly hasDefaultLimits?: boolean;
+  /** The process's memory limit. */
+  readonly memoryBytes?: number;
+  /** The limits that a setting overrides. The others follow the memory limit. */
+  readonly explicitLimits?: readonly LimitName[];
 }
+
+export type LimitName = "objectBytes" | "namespaceBytes" | "totalBytes" | "cacheBytes";
 
 export const mebibyte: number = 2 ** 20;
 /** What an operator without Gslbs needs. */
@@ -28,6 +32,19 @@ const namespaceShare = 0.9;
 const cacheShare = 0.2;
 const peerShare = 0.4;
 
+/** Each limit's default is a share of a later one, or of the memory above `baseBytes`. */
+const derivations = [
+  { limit: "objectBytes", variable: "MERIDIAN_BUDGET_OBJECT_MIB", share: 1, of: "namespaceBytes" },
+  {
+    limit: "namespaceBytes",
+    variable: "MERIDIAN_BUDGET_NAMESPACE_MIB",
+    share: namespaceShare,
+    of: "totalBytes",
+  },
+  { limit: "cacheBytes", variable: "MERIDIAN_BUDGET_CACHE_MIB", share: cacheShare, of: "usableBytes" },
+  { limit: "totalBytes", variable: "MERIDIAN_BUDGET_MIB", share: totalShare, of: "usableBytes" },
+] as const;
+
 /** The default of `BudgetConfig.peerBytes` under this memory limit. */
 export function defaultPeerBytes(memoryBytes: number): number {
   return peerShare * Math.max(memoryBytes - baseBytes, usableBytesMin);
@@ -37,11 +54,42 @@ export function mebibytesText(bytes: number): string {
   return `${Number((bytes / mebibyte).toFixed(1))} MiB`;
 }
 
-/** The memory limit whose default budget covers this demand. It is rounded up to 64 MiB, so that it rarely changes. */
-export function memoryLimitFor(totalBytes: number, namespaceBytes: number): number {
-  const stepBytes = 64 * mebibyte;
-  const usableBytes = Math.max(totalBytes, namespaceBytes / namespaceShare) / totalShare;
-  return Math.ceil((baseBytes + usableBytes) / stepBytes) * stepBytes;
+/**
+ * What to change so that each limit reaches its needed size, such as `raise MERIDIAN_BUDGET_MIB to 12`. A limit that is not set is
+ * raised through the one that it follows. Values are rounded up coarsely, because a new one rewrites each refused Gslb's status.
+ */
+export function raiseLimitsText(
+  config: Partial<BudgetConfig>,
+  needed: Partial<Record<LimitName, number>>,
+): string {
+  const needs = {
+    objectBytes: 0,
+    namespaceBytes: 0,
+    cacheBytes: 0,
+    totalBytes: 0,
+    usableBytes: 0,
+    ...needed,
+  };
+  const changes: string[] = [];
+  for (const { limit, variable, share, of } of derivations) {
+    let bytes = needs[limit];
+    if (bytes <= (config[limit] ?? 0)) continue;
+    if (config.explicitLimits?.includes(limit) === true) {
+      bytes = roundedUp(bytes, Math.max(mebibyte, 2 ** Math.floor(Math.log2(bytes / 4))));
+      changes.push(`${variable} to ${bytes / mebibyte}`);
+      // A total that the memory limit does not cover would get the process killed.
+      if (limit !== "totalBytes") continue;
+    }
+    needs[of] = Math.max(needs[of], bytes / share);
+  }
+  const memoryBytes = baseBytes + needs.usableBytes;
+  if (needs.usableBytes > 0 && memoryBytes > (config.memoryBytes ?? 0))
+    changes.push(`the operator's memory limit to ${roundedUp(memoryBytes, 64 * mebibyte) / mebibyte} MiB`);
+  return `raise ${changes.join(" and ")}`;
+}
+
+function roundedUp(bytes: number, stepBytes: number): number {
+  return Math.ceil(bytes / stepBytes) * stepBytes;
 }
 
 /**
@@ -67,8 +115,10 @@ export function parseBudgetConfig(
     cacheBytes: setting("MERIDIAN_BUDGET_CACHE_MIB", cacheShare * usableBytes),
     peerBytes: setting("MERIDIAN_BUDGET_PEER_MIB", defaultPeerBytes(memoryBytes)),
   };
-  const hasDefaultLimits = !["MIB", "NAMESPACE_MIB", "OBJECT_MIB"].some((name) =>
-    reader.isSet(`MERIDIAN_BUDGET_${name}`),
-  );
-  return Object.values(limits).some(Number.isFinite) ? { ...limits, peerCount, hasDefaultLimits } : undefined;
+  const explicitLimits = derivations
+    .filter(({ variable }) => reader.isSet(variable))
+    .map(({ limit }) => limit);
+  return Object.values(limits).some(Number.isFinite)
+    ? { ...limits, peerCount, memoryBytes, explicitLimits }
+    : undefined;
 }

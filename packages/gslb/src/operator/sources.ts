@@ -102,7 +102,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
       geoTags: [geoTag, ...peerGeoTags],
     });
   const budget = config.budget && new BudgetLedger(runtime, config.budget);
-  cacheBudget?.on("charge", (bytes) => budget?.setCacheBytes(bytes));
+  cacheBudget?.on("charge", (bytes, wantedBytes) => budget?.setCacheBytes(bytes, wantedBytes));
   const { deletionGraceSeconds } = config;
   const cache = new ClusterCache(runtime, { client, tasks, budget: cacheBudget, deletionGraceSeconds });
   const networkBudgets = createNetworkBudgets(runtime, { config, cache, events });

@@ -115,7 +115,7 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
     assert.deepEqual([status, reason], ["False", "OverBudget"]);
     assert.match(
       message,
-      /^1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB \(MERIDIAN_BUDGET_OBJECT_MIB\); remove/,
+      /^1 of 501 hosts are served: Gslb demo\/app needs .* 1 MiB; remove .* raise MERIDIAN_BUDGET_NAMESPACE_MIB to 7 and MERIDIAN_BUDGET_MIB to 7$/,
     );
     assert.deepEqual([answer("app"), answer("app0"), refused()], [["192.0.2.1"], [], ["Gslb app object"]]);
     await settle(setBackendReady(cluster().client, "app", false));
@@ -188,7 +188,7 @@ test("explain names the DNSEndpoint that has a name, and status gives the remedy
   assert.match(await reason("a399"), /DNSEndpoint demo\/a \(which exceeds the memory budget/);
   assert.equal(
     reader.fleet().problems.find((problem) => problem.reason === "OverBudget")?.remedy,
-    "Remove names from the DNSEndpoint, or raise the operator's memory limit or the setting in the message.",
+    "Remove names from the DNSEndpoint, or raise the limits that the message names.",
   );
 });
 

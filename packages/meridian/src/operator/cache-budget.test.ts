@@ -69,6 +69,7 @@ async function open(budget = {}) {
       const errors = problems.filter(({ severity }) => severity === "error");
       return [clusters[0]!.overBudgetGslbs, errors.map(({ reason }) => reason)];
     },
+    cacheMessage: () => cluster().operator.readings.budgets!.get("cache")!.refused[0]?.message,
     refusedGslbs: () =>
       cluster()
         .operator.readings.budgets!.get("records")!
@@ -117,7 +118,10 @@ test("the newest objects of a namespace that overflows the caches are ignored, a
   const { fleet, client, settle, createApp, answer, restart, refused, cachedIngresses, flood } = await open();
   await flood("other", "zyxwvutsrq");
   const events = await fleet.complete(client().list(eventType, { namespace: "other" }));
-  assert.match(JSON.stringify(events), /Ingress other\/u is ignored.*MERIDIAN_BUDGET_CACHE_MIB/);
+  assert.match(
+    JSON.stringify(events),
+    /Ingress other\/u is ignored.*or raise MERIDIAN_BUDGET_CACHE_MIB to 2"/,
+  );
   assert.deepEqual([refused(), cachedIngresses()], [["Ingress other/u"], 6]);
   await restart();
   assert.deepEqual([refused(), cachedIngresses(), answer("app")], [["Ingress other/u"], 6, served]);
@@ -288,6 +292,18 @@ test("new hosts get only what the caches leave of the total", async () => {
   }
   for (const name of "zyx") await settle(client().delete(ingressType, { namespace: "other", name }));
   assert.deepEqual([answer("app99"), refusedGslbs()], [served, []]);
+});
+
+test("the total that a refusal names is enough, although the caches grow with it", async () => {
+  const fill = async (MERIDIAN_BUDGET_MIB: string) => {
+    const { flood, setHosts, refusedGslbs, cacheMessage } = await open({ MERIDIAN_BUDGET_MIB });
+    await setHosts(100);
+    await flood("other", "zyxwv");
+    await setHosts(120);
+    return [...refusedGslbs(), cacheMessage()].map((message) => message?.split(", or ").at(-1));
+  };
+  assert.deepEqual(await fill("2"), ["raise MERIDIAN_BUDGET_MIB to 4", "raise MERIDIAN_BUDGET_MIB to 4"]);
+  assert.deepEqual(await fill("4"), [undefined]);
 });
 
 test("deleted Gslbs in their grace period count against the caches, and the largest gives way", async () => {

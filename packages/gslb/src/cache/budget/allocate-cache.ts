@@ -1,6 +1,9 @@
 import type { BudgetConfig } from "../../config/budget-config.ts";
 
-export type CacheLimits = Pick<BudgetConfig, "cacheBytes" | "totalBytes" | "peerCount">;
+export type CacheLimits = Pick<
+  BudgetConfig,
+  "cacheBytes" | "totalBytes" | "peerCount" | "memoryBytes" | "explicitLimits"
+>;
 
 /** This part of `cacheBytes` is always available. The rest comes out of the total budget. */
 const guaranteedShare = 1 / 8;
@@ -159,6 +162,14 @@ function firstBeyond(
 export function cacheLimitBytes({ cacheBytes, totalBytes }: CacheLimits, heldBytes: number): number {
   const limitBytes = guaranteedShare * cacheBytes + Math.max(0, totalBytes - heldBytes) / peakFactor;
   return limitBytes >= cacheBytes ? cacheBytes : roundedDown(limitBytes, cacheBytes);
+}
+
+/** Limits under which `cacheLimitBytes` is at least `usedBytes`. */
+export function neededLimits(
+  usedBytes: number,
+  heldBytes: number,
+): Pick<CacheLimits, "cacheBytes" | "totalBytes"> {
+  return { cacheBytes: usedBytes, totalBytes: heldBytes + peakFactor * usedBytes };
 }
 
 /** What caches of this size take of the total budget. */

@@ -6,7 +6,7 @@ import {
   type InformerRuntime,
 } from "@meridian/controller";
 import { apiVersionOf, objectKey, parseObjectKey, type KubeObject } from "@meridian/kube";
-import { mebibytesText } from "../../config/budget-config.ts";
+import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
 import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
@@ -19,6 +19,7 @@ import {
   cacheLimitBytes,
   chargedBytes,
   isBeforeCutoff,
+  neededLimits,
   reportedDemand,
   type CacheDemand,
   type CacheLimits,
@@ -42,8 +43,8 @@ export interface CacheBudgetOptions {
 interface CacheBudgetEvents {
   /** An object has been omitted, or an omitted one has been deleted. Informer handlers may have seen neither. */
   change: [type: Informer["type"], key: string];
-  /** What the caches take of the total budget has changed. */
-  charge: [bytes: number];
+  /** What the caches take of the total budget, or would take of a larger one, has changed. */
+  charge: [bytes: number, wantedBytes: number];
 }
 
 /** Implemented by `GslbsWithGrace`. */
@@ -99,7 +100,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
-  #chargedBytes = 0;
+  #charge = { bytes: 0, wantedBytes: 0 };
   #isOutdated = false;
 
   constructor(runtime: InformerRuntime, options: CacheBudgetOptions) {
@@ -143,10 +144,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** The size that the caches may have now. */
   get limitBytes(): number {
-    return cacheLimitBytes(
-      this.#options.limits,
-      this.#accounts.heldBytes(this.#peerCount) + this.#peerOnlyBytes,
-    );
+    return cacheLimitBytes(this.#options.limits, this.#heldBytes);
+  }
+
+  get #heldBytes(): number {
+    return this.#accounts.heldBytes(this.#peerCount) + this.#peerOnlyBytes;
   }
 
   get #usedBytes(): number {
@@ -368,9 +370,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #onChange(): void {
-    const bytes = chargedBytes(this.#options.limits, this.#usedBytes);
-    if (bytes !== this.#chargedBytes) this.emit("charge", bytes);
-    this.#chargedBytes = bytes;
+    const { limits } = this.#options;
+    const bytes = chargedBytes(limits, this.#usedBytes);
+    const wantedBytes = chargedBytes(limits, Math.min(limits.cacheBytes, this.#accounts.excessBytes));
+    if (bytes !== this.#charge.bytes || wantedBytes !== this.#charge.wantedBytes) {
+      this.#charge = { bytes, wantedBytes };
+      this.emit("charge", bytes, wantedBytes);
+    }
     if (this.#isOutdated) return;
     if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.limitBytes) {
       this.#grownBytes = 0;
@@ -451,18 +457,18 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #describe({ kind, key, isDeleted = false }: Pick<CacheDemand, "kind" | "key" | "isDeleted">): string {
-    const limitText = mebibytesText(this.limitBytes);
-    const isReduced = this.limitBytes < this.#options.limits.cacheBytes;
-    const setting = isReduced
-      ? "what served hosts leave of MERIDIAN_BUDGET_MIB"
-      : "MERIDIAN_BUDGET_CACHE_MIB";
+    const { limits } = this.#options;
+    const { limitBytes } = this;
+    const reducedText = limitBytes < limits.cacheBytes ? " that served hosts leave" : "";
+    // An object stays omitted for a while after the demand has fallen.
+    const needed = neededLimits(Math.max(this.#accounts.excessBytes, limitBytes + 1), this.#heldBytes);
     const effect = isDeleted
       ? "was deleted, and its grace period ends early"
       : "is ignored, and other objects may be too";
     const remedy = isDeleted ? "use shorter grace periods" : "delete or shrink objects";
     return (
-      `${kind} ${key} ${effect}, ${cacheOmissionText} the ${limitText} for informer caches ` +
-      `(${setting}); ${remedy} there, or raise the operator's memory limit or that setting`
+      `${kind} ${key} ${effect}, ${cacheOmissionText} the ${mebibytesText(limitBytes)}${reducedText} for informer caches; ` +
+      `${remedy} there, or ${raiseLimitsText(limits, needed)}`
     );
   }
 }
