@@ -67,6 +67,38 @@ test("a failed list of omitted objects is retried within seconds, and the watch 
   await clock.outcome(tasks.close());
 });
 
+test("a namespace is reported until its ignored objects have returned", async (t) => {
+  const { runtime, client, truth, clock } = testApi({ types: [configMapType] });
+  for (const name of ["a", "b"]) {
+    const metadata = { namespace: "demo", name, annotations: { padding: "x".repeat(60_000) } };
+    truth.put({ apiVersion: "v1", kind: "ConfigMap", metadata });
+  }
+  const limits = { cacheBytes: 100_000, totalBytes: 200_000, peerCount: 0 };
+  const logged: (readonly [string, boolean])[] = [];
+  const info = (message: string) => logged.push([message, configMaps.lister.has("demo/b")]);
+  const budget = new CacheBudget(runtime, { limits, exemptNamespace: "k8gb", events: { record() {} } });
+  const tasks = new TaskScope(runtime.log);
+  const configMaps = budget.informer({ client, type: configMapType });
+  tasks.start("configmaps", (signal) => configMaps.run(signal));
+  await clock.outcome(configMaps.synced);
+  t.mock.method(runtime.log, "info", info);
+  const failing = t.mock.method(client, "listRaw", () => Promise.reject(new Error("reset")));
+  truth.remove(configMapType, { namespace: "demo", name: "a" });
+  await clock.advance(15_000);
+  assert.deepEqual([logged, budget.reading.refused.map(({ name }) => name)], [[], ["b"]]);
+  assert.match(
+    budget.reading.refused[0]!.message,
+    /demo\/b is ignored until the operator has listed it again/,
+  );
+  failing.mock.restore();
+  await clock.advance(15_000);
+  assert.deepEqual(
+    [logged, budget.reading.refused],
+    [[["a namespace fits the cache budget again", true]], []],
+  );
+  await clock.outcome(tasks.close());
+});
+
 test("objects that get room one after another return within seconds, and the others are not decoded", async () => {
   const { runtime, client, truth, clock } = testApi({ types: [configMapType] });
   for (const name of ["a", "b", "c", "d"]) {

@@ -97,6 +97,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   readonly #gslbs = new Map<string, Tracked>();
   readonly #accounts: CacheAccounts;
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
+  /** The object to report for each namespace that overflows, or whose omitted objects have not returned yet. */
+  #reported: ReadonlyMap<string, CacheDemand> = new Map();
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
@@ -114,15 +116,16 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Names one omitted object of each namespace. */
   get reading(): BudgetReading {
-    const refused = [...this.#cutoffs].map(([namespace, cutoff]) => {
-      const demand = reportedDemand(cutoff);
+    const refused = [...this.#reported].map(([namespace, demand]) => {
       const { kind, key } = demand;
       return {
         kind,
         namespace,
         name: parseObjectKey(key).name,
         limit: "cache",
-        message: this.#describe(demand),
+        message: this.#cutoffs.has(namespace)
+          ? this.#describe(demand)
+          : `${kind} ${key} is ignored until the operator has listed it again, within three minutes; its namespace fits the cache budget now`,
       };
     });
     const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
@@ -343,6 +346,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.cancelFetch?.();
     // An object may have got room after the list had passed it.
     this.#fetchIfRoom(tracked);
+    this.#updateReported();
   }
 
   #forget(tracked: Tracked, key: string): void {
@@ -378,7 +382,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       this.emit("charge", bytes, wantedBytes);
     }
     if (this.#isOutdated) return;
-    if (this.#cutoffs.size === 0 && this.#accounts.excessBytes <= this.limitBytes) {
+    if (this.#reported.size === 0 && this.#accounts.excessBytes <= this.limitBytes) {
       this.#grownBytes = 0;
       return;
     }
@@ -397,14 +401,29 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       for (const demand of namespaces.get(namespace)!.demands)
         if (!isBeforeCutoff(demand, cutoff)) this.#omit(this.#trackedOf(demand), demand.key);
     for (const tracked of this.#tracked.values()) this.#fetchIfRoom(tracked);
-    for (const namespace of before.keys())
-      if (!this.#cutoffs.has(namespace))
-        this.#runtime.log.info("a namespace fits the cache budget again", { namespace });
+    this.#updateReported();
     for (const [namespace, cutoff] of this.#cutoffs) {
       const [demand, last] = [reportedDemand(cutoff), before.get(namespace)];
       if (last === undefined || (demand.kind === "Gslb" && reportedDemand(last).kind !== "Gslb"))
         this.#report(demand);
     }
+  }
+
+  #updateReported(): void {
+    const reported = new Map(
+      Array.from(this.#cutoffs, ([namespace, cutoff]) => [namespace, reportedDemand(cutoff)]),
+    );
+    const recovering = new Set([...this.#reported.keys()].filter((namespace) => !reported.has(namespace)));
+    for (const tracked of recovering.size > 0 ? this.#tracked.values() : [])
+      for (const key of missingKeys(tracked)) {
+        const namespace = namespaceOf(key);
+        if (recovering.has(namespace) && reported.get(namespace)?.kind !== "Gslb")
+          reported.set(namespace, tracked.demands.get(key)!);
+      }
+    this.#reported = reported;
+    for (const namespace of recovering)
+      if (!reported.has(namespace))
+        this.#runtime.log.info("a namespace fits the cache budget again", { namespace });
   }
 
   #trackedOf(demand: CacheDemand): Tracked {
