@@ -69,6 +69,11 @@ async function open(budget = {}) {
       const errors = problems.filter(({ severity }) => severity === "error");
       return [clusters[0]!.overBudgetGslbs, errors.map(({ reason }) => reason)];
     },
+    /** What the alert `MeridianBudgetNearlyUsed` compares with 0.8. */
+    usedShare: () => {
+      const { usedBytes, limitBytes } = cluster().operator.readings.budgets!.get("cache")!;
+      return usedBytes / limitBytes;
+    },
     cacheMessage: () => cluster().operator.readings.budgets!.get("cache")!.refused[0]?.message,
     refusedGslbs: () =>
       cluster()
@@ -292,6 +297,19 @@ test("new hosts get only what the caches leave of the total", async () => {
   }
   for (const name of "zyx") await settle(client().delete(ingressType, { namespace: "other", name }));
   assert.deepEqual([answer("app99"), refusedGslbs()], [served, []]);
+});
+
+test("the cache metric passes 80% at least 20 Gslbs before the first one is ignored", async () => {
+  const { fleet, settle, createApp, refused, usedShare } = await open({ MERIDIAN_BUDGET_MIB: "3" });
+  assert.ok(usedShare() < 0.05);
+  const shares: number[] = [];
+  while (refused().length === 0 && shares.length < 20) {
+    shares.push(usedShare());
+    for (let at = 0; at < 10; at++) await settle(createApp(`app${shares.length}-${at}`), 0);
+    await fleet.pass(6_000);
+  }
+  assert.ok(shares.at(-3)! > 0.8, shares.join());
+  assert.equal(usedShare(), 1);
 });
 
 test("the total that a refusal names is enough, although the caches grow with it", async () => {

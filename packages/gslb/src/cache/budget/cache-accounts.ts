@@ -12,6 +12,7 @@ interface Account {
 export class CacheAccounts {
   readonly #creditBytesMax: number;
   readonly #accounts = new Map<string, Account>();
+  #bytes = 0;
   #excessBytes = 0;
   #creditBytes = 0;
   #heldBytes = 0;
@@ -25,6 +26,11 @@ export class CacheAccounts {
   /** An upper bound of the demand that no credit covers. It is exact unless the credits are reduced. */
   get excessBytes(): number {
     return this.#excessBytes + Math.max(0, this.#creditBytes - this.#creditBytesMax);
+  }
+
+  /** The rest of the demand, which credits cover. */
+  get coveredBytes(): number {
+    return Math.max(0, this.#bytes - this.excessBytes);
   }
 
   /** What the hosts of served Gslbs take of the total budget. It includes omitted Gslbs, so that omitting one makes no room. */
@@ -64,6 +70,7 @@ export class CacheAccounts {
     const creditBytes = sign * (demand.served?.creditBytes ?? 0);
     this.#excessBytes -= excessBytes(account);
     account.bytes += sign * demand.bytes;
+    this.#bytes += sign * demand.bytes;
     account.creditBytes += creditBytes;
     this.#excessBytes += excessBytes(account);
     this.#creditBytes += creditBytes;

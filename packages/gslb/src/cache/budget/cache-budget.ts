@@ -129,9 +129,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       };
     });
     const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
+    // Without what credits cover, the use would stay near 0 while the caches grow and their free room shrinks.
+    const { coveredBytes } = this.#accounts;
     return {
-      limitBytes: this.limitBytes,
-      usedBytes: this.#usedBytes,
+      limitBytes: coveredBytes + this.limitBytes,
+      usedBytes: coveredBytes + this.#usedBytes,
       refused: [...refused, ...truncated],
       ignoredGslbs: this.#ignoredGslbs,
     };
