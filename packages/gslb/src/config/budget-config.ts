@@ -47,7 +47,11 @@ const derivations = [
 
 /** The default of `BudgetConfig.peerBytes` under this memory limit. */
 export function defaultPeerBytes(memoryBytes: number): number {
-  return peerShare * Math.max(memoryBytes - baseBytes, usableBytesMin);
+  return peerShare * usableBytesOf(memoryBytes);
+}
+
+function usableBytesOf(memoryBytes: number): number {
+  return Math.max(memoryBytes - baseBytes, usableBytesMin);
 }
 
 export function mebibytesText(bytes: number): string {
@@ -105,7 +109,7 @@ export function parseBudgetConfig(
     reader.isSet(variable)
       ? reader.integer(variable, { fallback: 100, min: 1 }) * mebibyte
       : Math.floor(fallbackBytes);
-  const usableBytes = Math.max(memoryBytes - baseBytes, usableBytesMin);
+  const usableBytes = usableBytesOf(memoryBytes);
   const totalBytes = setting("MERIDIAN_BUDGET_MIB", totalShare * usableBytes);
   const namespaceBytes = setting("MERIDIAN_BUDGET_NAMESPACE_MIB", namespaceShare * totalBytes);
   const limits = {

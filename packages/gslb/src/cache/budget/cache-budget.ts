@@ -176,17 +176,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   /** Records the hosts of a Gslb's planned status. They count until its stored status lists any. */
   setPlanned(gslb: Gslb): void {
     const key = objectKey(gslb.metadata);
-    const { group, kind } = typeOfGslb(gslb);
-    for (const tracked of this.#tracked.values()) {
-      const { type } = tracked.informer;
-      const demand = type.group === group && type.kind === kind ? tracked.demands.get(key) : undefined;
-      if (demand === undefined || demand.isDeleted === true) continue;
-      const isStoredAsServed = demand.served !== undefined && demand.stored === undefined;
-      if (isStoredAsServed) continue;
-      const served = servedBy(gslb);
-      tracked.planned.set(key, served);
-      if (served !== undefined || demand.served !== undefined) this.#recount(tracked, key);
-    }
+    const tracked = this.#gslbs.get(typeOfGslb(gslb).group);
+    const demand = tracked?.demands.get(key);
+    if (tracked === undefined || demand === undefined) return;
+    const isStoredAsServed = demand.served !== undefined && demand.stored === undefined;
+    if (!isStoredAsServed && tracked.planned.set(key, servedBy(gslb))) this.#recount(tracked, key);
   }
 
   /** Cancels the timers of planned Gslbs. */

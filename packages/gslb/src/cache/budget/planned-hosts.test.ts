@@ -25,6 +25,25 @@ test("planned hosts count for five minutes if no status is stored, however often
   assert.deepEqual([planned.addTo(stored), expired], [stored, [key]]);
 });
 
+test("only a changed plan needs to be counted again", () => {
+  const { planned } = open();
+  const plans = [{ ...served }, { ...served, heldHosts: 2 }, undefined, undefined];
+  assert.deepEqual(
+    plans.map((plan) => planned.set(key, plan)),
+    [false, true, true, false],
+  );
+});
+
+test("a newly planned Gslb restarts the five minutes of its namespace", async () => {
+  const { clock, expired, planned } = open();
+  await clock.advance(200_000);
+  planned.set("demo/next", served);
+  await clock.advance(299_000);
+  assert.deepEqual(expired, []);
+  await clock.advance(2_000);
+  assert.deepEqual(expired, [key, "demo/next"]);
+});
+
 test("a stored status with hosts replaces the planned ones", async () => {
   const { clock, expired, planned } = open();
   const withStatus = { ...stored, served: { ...served, heldHosts: 2 } };

@@ -1,3 +1,4 @@
+import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { KeyTimers } from "../../tasks/key-timers.ts";
@@ -33,22 +34,29 @@ export class PlannedHosts {
     });
   }
 
-  /** @param served `undefined` if the plan has no hosts */
-  set(key: string, served: ServedGslb | undefined): void {
+  /**
+   * @param served `undefined` if the plan has no hosts
+   * @returns whether the result of `addTo` changes
+   */
+  set(key: string, served: ServedGslb | undefined): boolean {
     if (served === undefined) return this.delete(key);
-    if (this.#expired.has(key)) return;
+    if (this.#expired.has(key)) return false;
     const inNamespace = getOrInsert(this.#served, namespaceOf(key), () => new Map<string, ServedGslb>());
+    if (deepEqual(inNamespace.get(key), served)) return false;
     if (!inNamespace.has(key)) this.#timers.set(namespaceOf(key), stallMs);
     inNamespace.set(key, served);
+    return true;
   }
 
-  delete(key: string): void {
+  /** @returns whether its planned hosts counted */
+  delete(key: string): boolean {
     this.#expired.delete(key);
     const namespace = namespaceOf(key);
     const inNamespace = this.#served.get(namespace);
-    if (inNamespace?.delete(key) !== true) return;
+    if (inNamespace?.delete(key) !== true) return false;
     if (inNamespace.size === 0) this.#served.delete(namespace);
     this.#timers.set(namespace, inNamespace.size === 0 ? undefined : stallMs);
+    return true;
   }
 
   /** Adds the planned hosts to the demand of a stored object. */
