@@ -51,8 +51,8 @@ test("a Gslb shares a key with the objects that it may select, and with the Serv
       new Uint8Array(),
       kind,
     );
-  const mayUse = (resourceRef: object, kind: string, labels: object, namespace = "demo") => {
-    const { selectedAs } = demandOf(kind, { metadata: { namespace, labels } });
+  const mayUse = (resourceRef: object, kind: string, labels: object) => {
+    const { selectedAs } = demandOf(kind, { metadata: { namespace: "demo", labels } });
     return demandOf("Gslb", { spec: { resourceRef } }).wants!.some((key) =>
       selectedAs!.includes(key as number),
     );
@@ -65,7 +65,7 @@ test("a Gslb shares a key with the objects that it may select, and with the Serv
     [true, false, false, true],
   );
   assert.equal(mayUse(byLabel, "Service", { app: "a" }), false);
-  assert.equal(mayUse(byLabel, "Ingress", { app: "a" }, "other"), false);
+  assert.equal(mayUse({ ...byLabel, namespace: "other" }, "Ingress", { app: "a" }), false);
   const byAbsence = { ...ingress, matchExpressions: [{ key: "app", operator: "DoesNotExist" }] };
   assert.equal(mayUse(byAbsence, "Ingress", {}), true);
   assert.equal(
