@@ -16,7 +16,10 @@ function cached(names: string, used: readonly ReferenceKey[] = []): string {
     return { kind: kinds[letter]!, key, since, bytes: 10, usedAs: key, selectedAs, wants, served: undefined };
   });
   const [kept, keptInReverse] = [demands, demands.toReversed()].map((received) => {
-    const namespaces = new Map([["demo", { demands: received, bytes: 10 * demands.length, creditBytes: 0 }]]);
+    const gslbs = received.filter(({ kind }) => kind === "Gslb");
+    const namespaces = new Map([
+      ["demo", { demands: received, gslbs, bytes: 10 * demands.length, creditBytes: 0 }],
+    ]);
     const cutoff = allocateCache(namespaces, { limitBytes: 40, used: new Set(used) }).get("demo")!;
     return demands.flatMap((demand) => (isBeforeCutoff(demand, cutoff) ? demand.key.slice(5) : [])).join(" ");
   });
@@ -48,11 +51,28 @@ test("a new Gslb's object is preferred in another namespace too", () => {
   };
   const gslb = { ...demand("b/app", 2), kind: "Gslb", bytes: 10, wants: ["a/new"] };
   const namespaces = new Map([
-    ["a", { demands: [demand("a/old", 0), demand("a/new", 1)], bytes: 60, creditBytes: 0 }],
-    ["b", { demands: [gslb], bytes: 10, creditBytes: 0 }],
+    ["a", { demands: [demand("a/old", 0), demand("a/new", 1)], gslbs: [], bytes: 60, creditBytes: 0 }],
+    ["b", { demands: [gslb], gslbs: [gslb], bytes: 10, creditBytes: 0 }],
   ]);
   assert.equal(
     allocateCache(namespaces, { limitBytes: 40, used: new Set() }).get("a")!.firstOmitted.key,
     "a/old",
   );
+});
+
+test("only the Gslbs of a namespace that fits are read", () => {
+  const large = {
+    kind: "Ingress",
+    key: "a/large",
+    since: 0,
+    bytes: 60,
+    usedAs: "a/large",
+    served: undefined,
+  };
+  const unread: Iterable<CacheDemand> = { [Symbol.iterator]: () => assert.fail("its objects were read") };
+  const namespaces = new Map([
+    ["a", { demands: [large], gslbs: [], bytes: 60, creditBytes: 0 }],
+    ["b", { demands: unread, gslbs: [], bytes: 10, creditBytes: 0 }],
+  ]);
+  assert.deepEqual([...allocateCache(namespaces, { limitBytes: 40, used: new Set() }).keys()], ["a"]);
 });

@@ -69,6 +69,8 @@ export interface ServedGslb {
 
 export interface NamespaceDemand {
   readonly demands: Iterable<CacheDemand>;
+  /** The Gslbs among `demands`. The other objects are read only if the namespace overflows. */
+  readonly gslbs: Iterable<CacheDemand>;
   readonly bytes: number;
   readonly creditBytes: number;
 }
@@ -86,6 +88,7 @@ interface Ranking {
 /** Where the cached objects of a namespace end. */
 export interface Cutoff extends Ranking {
   readonly firstOmitted: CacheDemand;
+  readonly firstOmittedRank: number;
 }
 
 /**
@@ -101,41 +104,36 @@ export function allocateCache(
 ): ReadonlyMap<string, Cutoff> {
   const shareBytes = fairShare([...namespaces.values()].map(excessBytes), limitBytes);
   const wanted = new Set<ReferenceKey>();
-  const overflowing: { namespace: string; demands: CacheDemand[]; allowedBytes: number; ranking: Ranking }[] =
-    [];
+  const overflowing = new Map<string, Ranking>();
   for (const [namespace, demand] of namespaces) {
-    const demands = [...demand.demands];
-    const allowedBytes = demand.creditBytes + shareBytes;
     const fits = excessBytes(demand) <= shareBytes;
-    const firstDeferred = fits ? undefined : firstDeferredGslb(demands, allowedBytes, used);
+    const firstDeferred = fits ? undefined : firstDeferredGslb(demand, shareBytes, used);
     const ranking = { used, wanted, firstDeferred };
-    for (const each of demands)
-      if (each.wants !== undefined && tierOf(each, ranking) <= tiers.idle)
-        for (const key of each.wants) wanted.add(key);
-    if (!fits) overflowing.push({ namespace, demands, allowedBytes, ranking });
+    for (const gslb of demand.gslbs)
+      if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.idle)
+        for (const key of gslb.wants) wanted.add(key);
+    if (!fits) overflowing.set(namespace, ranking);
   }
   // A Gslb can refer to another namespace, so `wanted` is complete only now.
   return new Map(
-    overflowing.map(({ namespace, demands, allowedBytes, ranking }) => [
-      namespace,
-      { ...ranking, firstOmitted: firstBeyond(demands, allowedBytes, ranking)! },
-    ]),
+    Array.from(overflowing, ([namespace, ranking]) => {
+      const { demands, creditBytes } = namespaces.get(namespace)!;
+      const firstOmitted = firstBeyond([...demands], creditBytes + shareBytes, ranking)!;
+      return [namespace, { ...ranking, firstOmitted, firstOmittedRank: rankOf(firstOmitted, ranking) }];
+    }),
   );
 }
 
 function firstDeferredGslb(
-  demands: readonly CacheDemand[],
-  allowedBytes: number,
+  { demands, gslbs, creditBytes }: NamespaceDemand,
+  shareBytes: number,
   used: ReadonlySet<ReferenceKey>,
 ): CacheDemand | undefined {
   const ranking = { used };
-  let freeBytes = allowedBytes;
-  const idle: CacheDemand[] = [];
-  for (const demand of demands) {
-    const tier = tierOf(demand, ranking);
-    if (tier < tiers.idle) freeBytes -= demand.bytes;
-    else if (tier === tiers.idle) idle.push(demand);
-  }
+  const idle = [...gslbs].filter((gslb) => tierOf(gslb, ranking) === tiers.idle);
+  if (idle.length === 0) return undefined;
+  let freeBytes = creditBytes + shareBytes;
+  for (const demand of demands) if (tierOf(demand, ranking) < tiers.idle) freeBytes -= demand.bytes;
   return firstBeyond(idle, idleGslbShare * freeBytes, ranking);
 }
 
@@ -183,7 +181,7 @@ function roundedDown(bytes: number, cacheBytes: number): number {
   return Math.floor(bytes / stepBytes) * stepBytes;
 }
 
-export function excessBytes({ bytes, creditBytes }: Omit<NamespaceDemand, "demands">): number {
+export function excessBytes({ bytes, creditBytes }: Pick<NamespaceDemand, "bytes" | "creditBytes">): number {
   return Math.max(0, bytes - creditBytes);
 }
 
@@ -194,8 +192,8 @@ export function reportedDemand(cutoff: Cutoff): CacheDemand {
 }
 
 export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
-  const { firstOmitted } = cutoff;
-  return (rankOf(demand, cutoff) - rankOf(firstOmitted, cutoff) || byKey(demand, firstOmitted)) < 0;
+  const { firstOmitted, firstOmittedRank } = cutoff;
+  return (rankOf(demand, cutoff) - firstOmittedRank || byKey(demand, firstOmitted)) < 0;
 }
 
 /**

@@ -4,6 +4,7 @@ import { excessBytes, type CacheDemand, type NamespaceDemand, type ReferenceKey 
 
 interface Account {
   readonly demands: Set<CacheDemand>;
+  readonly gslbs: Set<CacheDemand>;
   bytes: number;
   creditBytes: number;
 }
@@ -59,14 +60,19 @@ export class CacheAccounts {
   /** The keys that served Gslbs use. */
   usedKeys(): ReadonlySet<ReferenceKey> {
     const keys = new Set<ReferenceKey>();
-    for (const { demands } of this.#accounts.values())
-      for (const { served } of demands) for (const key of served?.uses ?? []) keys.add(key);
+    for (const { gslbs } of this.#accounts.values())
+      for (const { served } of gslbs) for (const key of served?.uses ?? []) keys.add(key);
     return keys;
   }
 
   #count(demand: CacheDemand, sign: 1 | -1): void {
     const { namespace = "" } = parseObjectKey(demand.key);
-    const account = this.#accounts.get(namespace) ?? { demands: new Set(), bytes: 0, creditBytes: 0 };
+    const account = this.#accounts.get(namespace) ?? {
+      demands: new Set(),
+      gslbs: new Set(),
+      bytes: 0,
+      creditBytes: 0,
+    };
     const creditBytes = sign * (demand.served?.creditBytes ?? 0);
     this.#excessBytes -= excessBytes(account);
     account.bytes += sign * demand.bytes;
@@ -76,8 +82,9 @@ export class CacheAccounts {
     this.#creditBytes += creditBytes;
     this.#heldBytes += sign * (demand.served?.heldBytes ?? 0);
     this.#heldHosts += sign * (demand.served?.heldHosts ?? 0);
-    if (sign > 0) account.demands.add(demand);
-    else account.demands.delete(demand);
+    for (const set of demand.kind === "Gslb" ? [account.demands, account.gslbs] : [account.demands])
+      if (sign > 0) set.add(demand);
+      else set.delete(demand);
     if (account.demands.size > 0) this.#accounts.set(namespace, account);
     else this.#accounts.delete(namespace);
   }
