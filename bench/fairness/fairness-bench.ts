@@ -3,11 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
+import { types } from "../../test/simulation/fleet/application.ts";
 import { until } from "../../test/support/eventually.ts";
 import { startContainer, type Container } from "../../test/support/container.ts";
 import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
-import { queryUdp } from "../dns/query-udp.ts";
 import { FootprintFleet, ownTag, peerTag } from "../footprint/footprint-fleet.ts";
 import {
   memoryVolume,
@@ -18,13 +17,14 @@ import {
 } from "../footprint/image-bench.ts";
 import { containerFailure } from "../footprint/measure-start.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
-import { appName, dnsPort, hostName, targetOf } from "../gslb/fleet-addresses.ts";
+import { dnsPort, hostName, targetOf } from "../gslb/fleet-addresses.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { Sample } from "../report/sample.ts";
 import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
 import { annotatedGslb, checkedAddress, manyAddresses } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
+import { FailoverTimer } from "./failover-timer.ts";
 import { startLoadBalancer } from "./load-balancer.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
 import { timedAtPeer } from "./peer-failovers.ts";
@@ -33,12 +33,12 @@ import {
   indexes,
   largeEndpoint,
   largeGslb,
-  setReady,
   tenantNamespace,
   withoutKey,
   type TenantLoad,
   type TenantStep,
 } from "./tenant-loads.ts";
+import { untilAnswered } from "./until-answered.ts";
 
 export interface FairnessSettings {
   /** Numbers of hosts in the large Gslb. */
@@ -54,9 +54,7 @@ interface Cluster {
   readonly client: KubeClient;
   readonly peerClient: KubeClient;
   readonly address: string;
-  /** The query whose answer shows a failover. */
-  readonly timed: { readonly address: string; readonly name: string };
-  readonly pid: number;
+  readonly timer: FailoverTimer;
   readonly scrape: () => Promise<unknown>;
 }
 
@@ -67,7 +65,7 @@ const results: SingleSection = {
     title: "Fairness benchmark",
     reading: [
       "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), health checks enabled, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
-      "- A failover is timed from the API server's response until the DNS answer changes. `CPU` is the time that the operator's main thread ran meanwhile, which other processes do not inflate.",
+      "- A failover is timed from the API server's response until the DNS answer changes, in a thread that has a high CPU priority and makes no other change. `CPU` is the time that the operator's main thread ran meanwhile, which includes other work while the API server's event is late.",
       "- Where a failover is timed at the peer, the peer has the normal CPU priority. Two replicas share one address through a load balancer, and `CPU` is that of the first.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
@@ -91,20 +89,8 @@ const results: SingleSection = {
 /** The chart's memory limit. During a takeover, two Gslbs hold the same hosts; 4,000 hosts still fit. */
 const defaultLimit = { MiB: 256, hostsMax: 4_000 };
 const scrapeIntervalMs = 5_000;
-const small = { namespace: namespaceName, name: appName(0) };
 /** The small Gslb's primary is the peer, so only its local targets follow its health. */
 const smallName = `localtargets-${hostName(0)}`;
-
-/** Each takes another informer, so that a backlog in any of them is measured. */
-const causes: readonly ((client: KubeClient, isReady: boolean) => Promise<unknown>)[] = [
-  (client, isReady) => setReady(client, small, isReady),
-  (client, isReady) =>
-    isReady ? client.create(types.service, service(small.name)) : client.delete(types.service, small),
-  (client, isReady) => {
-    const { spec } = ingress(isReady ? small.name : "missing", hostName(0));
-    return client.patch(types.ingress, small, { type: "merge", body: { spec } });
-  },
-];
 
 /** Measures how long large changes in one namespace delay the failover of another. Returns what failed. */
 export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Promise<readonly string[]> {
@@ -182,7 +168,8 @@ async function measureLoad(
   const timed = isTimedAtPeer
     ? { address: fleet.peerAddress, name: hostName(0) }
     : { address, name: smallName };
-  const cluster = { client, peerClient, address, timed, pid: operator.pid, scrape: () => fleet.scrape() };
+  await using timer = new FailoverTimer({ folder, kubeconfig, timed, pid: operator.pid });
+  const cluster = { client, peerClient, address, timer, scrape: () => fleet.scrape() };
   const peerLoss: TenantStep = {
     name: "a peer is lost",
     apply: async () => fleet.peer.halt(),
@@ -200,6 +187,7 @@ async function measureLoad(
           async () => (await fetch(`http://${address}:${8080 + index}/readyz`)).ok,
         );
     }
+    await timer.warmUp();
     for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
       record(step.name, await measureStep(cluster, step, afterMs));
   } catch (error) {
@@ -219,7 +207,7 @@ async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number):
   };
   const [servedMs, failovers] = await Promise.all([
     serve().finally(() => stop.abort()),
-    timeFailovers(cluster, stop.signal),
+    cluster.timer.run(stop.signal),
     keepScraping(cluster, stop.signal),
   ]);
   const { n, p50, p99, max } = summary(failovers.map(({ ms }) => ms));
@@ -232,47 +220,4 @@ async function keepScraping({ scrape }: Cluster, signal: AbortSignal): Promise<v
     await scrape();
     await sleep(scrapeIntervalMs, undefined, { signal }).catch(() => {});
   }
-}
-
-/** Ends with the small Gslb healthy, as it began. */
-async function timeFailovers(
-  cluster: Cluster,
-  signal: AbortSignal,
-): Promise<readonly { readonly ms: number; readonly cpuMs: number }[]> {
-  const failovers = [];
-  for (let round = 0; !signal.aborted; round++)
-    for (const isReady of [false, true]) {
-      await causes[round % causes.length]!(cluster.client, isReady);
-      const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs(cluster)];
-      await untilAnswered(
-        cluster.timed,
-        { name: cluster.timed.name, target: isReady ? targetOf(ownTag) : undefined },
-        2,
-      );
-      failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs(cluster) - startCpuMs });
-      await sleep(10);
-    }
-  return failovers;
-}
-
-/** Without a target, waits for an answer without records. */
-async function untilAnswered(
-  { address }: Pick<Cluster, "address">,
-  { name, target }: TenantStep["answer"],
-  everyMs: number,
-): Promise<void> {
-  const isAsWanted = async (): Promise<boolean> => {
-    const response = await queryUdp(dnsPort, { name, type: "A", address }, 50);
-    if (response === undefined || response.header.truncated) return false;
-    if (target === undefined) return response.header.answers === 0;
-    return response.message.includes(Buffer.from(target.split(".").map(Number)));
-  };
-  await until(`${name} is answered with ${target ?? "no address"}`, isAsWanted, {
-    withinMs: 120_000,
-    everyMs,
-  });
-}
-
-function mainThreadCpuMs({ pid }: Cluster): number {
-  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1e6;
 }

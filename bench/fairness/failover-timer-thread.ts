@@ -1,0 +1,56 @@
+import { readFileSync } from "node:fs";
+import { constants, setPriority } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parentPort, workerData } from "node:worker_threads";
+import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
+import { silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
+import { ownTag } from "../footprint/footprint-fleet.ts";
+import { machineMs } from "../gslb/cluster-protocol.ts";
+import { appName, hostName, targetOf } from "../gslb/fleet-addresses.ts";
+import type { Failover, FailoverTimerOptions } from "./failover-timer.ts";
+import { setReady } from "./tenant-loads.ts";
+import { untilAnswered } from "./until-answered.ts";
+
+const { folder, kubeconfig, timed, pid } = workerData as FailoverTimerOptions;
+const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
+const client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
+const small = { namespace: namespaceName, name: appName(0) };
+
+/** Each takes another informer, so that a backlog in any of them is measured. */
+const causes: readonly ((isReady: boolean) => Promise<unknown>)[] = [
+  (isReady) => setReady(client, small, isReady),
+  (isReady) =>
+    isReady ? client.create(types.service, service(small.name)) : client.delete(types.service, small),
+  (isReady) => {
+    const { spec } = ingress(isReady ? small.name : "missing", hostName(0));
+    return client.patch(types.ingress, small, { type: "merge", body: { spec } });
+  },
+];
+
+let isStopped = false;
+
+// On Linux this affects only the calling thread. It needs root, as the containers do.
+setPriority(constants.priority.PRIORITY_HIGH);
+parentPort!.on("message", (command: "start" | "stop") => {
+  isStopped = command === "stop";
+  if (!isStopped) void timeFailovers().then((failovers) => parentPort!.postMessage(failovers));
+});
+
+async function timeFailovers(): Promise<readonly Failover[]> {
+  const failovers: Failover[] = [];
+  for (let round = 0; !isStopped; round++)
+    for (const isReady of [false, true]) {
+      await causes[round % causes.length]!(isReady);
+      const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs()];
+      await untilAnswered(timed, { name: timed.name, target: isReady ? targetOf(ownTag) : undefined }, 2);
+      failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs() - startCpuMs });
+      await sleep(10);
+    }
+  return failovers;
+}
+
+function mainThreadCpuMs(): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1e6;
+}
