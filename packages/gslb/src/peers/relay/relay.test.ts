@@ -461,7 +461,7 @@ test("a relayed zone counts in the memory of all peers, and is dropped if it out
   assert.equal(fleet.seen("eu", "us"), "fresh 192.0.2.20");
 });
 
-test("a relay evicts an idle zone for one that does not fit, but not one that was just transferred", async () => {
+test("a relay evicts an idle zone for one that does not fit, but not one that was just transferred or queried", async () => {
   const fleet = await RelayFleet.open(four, { members: { za: { memory: new PeerMemory(2 ** 20) } } });
   const text = `"${"x".repeat(250)}" `.repeat(200).trim();
   const name = metadataName("a", zoneName);
@@ -479,4 +479,18 @@ test("a relay evicts an idle zone for one that does not fit, but not one that wa
     assert.deepEqual([await transfer(tag), fleet.at("za").relay.zoneCount], ["whole", 1]);
   }
   assert.equal(fleet.logs.filter((line) => line.includes("is not relayed")).length, 1);
+
+  // A zone that is in use but unchanged gets only SOA queries.
+  const query = {
+    name: relayOrigin("us", zoneName),
+    type: "SOA",
+    servers: primaries,
+    key: fleetKey(),
+    deadlineMs: 1_000,
+  };
+  for (let count = 0; count < 3; count++) {
+    await fleet.advance(3_000);
+    await fleet.simulation.complete(fleet.at("eu").dnsClient.query(query));
+  }
+  assert.equal(await transfer("cz"), "refused");
 });
