@@ -7,6 +7,7 @@ import { counted } from "../src/text/phrases.ts";
 import {
   differenceIn,
   fewerAddressesText,
+  isCacheOmission,
   isMapTruncation,
   isTooLarge,
   lacksHostsForBudget,
@@ -38,6 +39,10 @@ const gslbRemedies = new Map([
     'Apply the Gslb again. If the deletion was intended, wait, or run "meridian end-grace HOST".',
   ],
   ["LongMap", "Remove unused entries from the field that the message names."],
+  [
+    "NotCached",
+    "Delete unused objects in that namespace, or raise the limit that the message names. An object that fits returns within three minutes.",
+  ],
   ["TooManyAddresses", "Expose fewer addresses."],
   ["TooLarge", "Split the hosts across several Gslbs."],
   ["Healthy", "Check the readiness of the Pods behind these Services, and the load balancer's address."],
@@ -232,5 +237,6 @@ function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> 
 function causeOf(reason: string, message: string): string {
   if (reason === "RecordRefused" && message.includes(fewerAddressesText)) return "TooManyAddresses";
   if (isMapTruncation(message)) return "LongMap";
+  if (isCacheOmission(message)) return "NotCached";
   return reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
 }

@@ -71,10 +71,15 @@ export function isMapTruncation(message: string): boolean {
   return message.includes(mapTruncationText);
 }
 
+/** Whether a message is about an object that exists, but does not fit the informer caches. */
+export function isCacheOmission(message: string): boolean {
+  return message.includes(cacheOmissionText);
+}
+
 /** Whether a Gslb's condition says that the memory budget keeps hosts from being served, and not only addresses or checks. */
 export function lacksHostsForBudget(message: string, servedHosts: number): boolean {
   const [, served, wanted] = /^(\d+) of (\d+) hosts are served/.exec(message) ?? [];
-  return served !== wanted || (servedHosts === 0 && message.includes(cacheOmissionText));
+  return served !== wanted || (servedHosts === 0 && isCacheOmission(message));
 }
 
 /** Who rejected a write, given the error's message. */

@@ -51,6 +51,10 @@ async function open(budget = {}) {
       .authority.zone(zone)!
       .recordSetsOf(`${label}.${zone}`)
       .flatMap(({ data }) => data);
+  const summary = async () => {
+    const reading = readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]);
+    return (await fleet.complete(reading)).fleet();
+  };
   return {
     fleet,
     client,
@@ -63,9 +67,10 @@ async function open(budget = {}) {
         .operator.readings.budgets!.get("cache")!
         .refused.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`)
         .sort(),
+    remedyFor: async (reason: string) =>
+      (await summary()).problems.find((each) => each.reason === reason)!.remedy,
     status: async () => {
-      const reading = readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]);
-      const { clusters, problems } = (await fleet.complete(reading)).fleet();
+      const { clusters, problems } = await summary();
       const errors = problems.filter(({ severity }) => severity === "error");
       return [clusters[0]!.overBudgetGslbs, errors.map(({ reason }) => reason)];
     },
@@ -187,12 +192,13 @@ test("status counts ignored Gslbs and reports an error, unlike for objects that 
 });
 
 test("status reports an error for a Gslb that has no hosts because its Ingress is ignored", async () => {
-  const { client, settle, status } = await open();
+  const { client, settle, status, remedyFor } = await open();
   await settle(createIngress(client(), "large"));
   const body = { spec: { tls: Array.from({ length: 40_000 }, () => ({})) } };
   await settle(client().patch(ingressType, { namespace: "demo", name: "large" }, { type: "merge", body }));
   await settle(createGslb(client(), "large", { strategy: { type: "roundRobin" } }));
   assert.deepEqual(await status(), [undefined, ["KindUnreadable"]]);
+  assert.match(await remedyFor("KindUnreadable"), /^Delete unused objects in that namespace, or raise/);
 });
 
 test("new Gslbs do not displace the Ingress that a served Gslb selects", async () => {
