@@ -94,8 +94,10 @@ export function describeCluster(
 
 /** Refused Gslbs come last, because their conditions report them too. Ignored ones get no condition. */
 export function overBudgetObjects(budgets: Budgets): readonly OverBudgetObject[] {
-  const rank = ({ kind, limit }: OverBudgetObject): number =>
-    limit === "cache" ? Number(kind !== "Gslb") : limit === "map" ? 1 : refusedKindRanks[kind]!;
+  const rank = ({ kind, limit }: OverBudgetObject): number => {
+    if (limit === "cache" && kind === "Gslb") return 0;
+    return limit === "cache" || limit === "map" ? 1 : refusedKindRanks[kind]!;
+  };
   return [...budgetReadings(budgets).values()]
     .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))

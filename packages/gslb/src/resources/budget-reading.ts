@@ -32,7 +32,7 @@ export interface OverBudgetObject {
 export const raiseCacheLimit =
   "raise the operator's memory limit, and MERIDIAN_BUDGET_CACHE_MIB and MERIDIAN_BUDGET_MIB if they are set";
 
-/** Part of the message for an object that is not cached, by which `lacksHostsForBudget` recognizes it. */
+/** Part of the message for an object that is not cached, by which `isCacheOmission` recognizes it. */
 export const cacheOmissionText = "because its namespace exceeds its part of";
 
 /** Part of the message for a truncated map, by which `isMapTruncation` recognizes it. */
