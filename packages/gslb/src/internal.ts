@@ -1,5 +1,6 @@
 // For Meridian's other packages, including the console's page. These exports can change in any release.
 
+export { ownField } from "@meridian/kube";
 export { printable } from "@meridian/runtime/internal";
 export { fallbackClause } from "./decide/strategy.ts";
 export { delayEnd, durationText } from "./text/phrases.ts";

@@ -20,8 +20,11 @@ export function isJsonArray(value: unknown): value is readonly Json[] {
  * Reads an own property. Use it for untrusted field names, because `object[name]` also finds inherited properties such
  * as `constructor` and `toString`.
  */
-export function ownField(object: JsonObject, name: string): Json | undefined {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
+export function ownField<T = Json>(
+  object: Readonly<Record<string, T>> | undefined,
+  name: string,
+): T | undefined {
+  return object !== undefined && Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
 /**

@@ -376,3 +376,8 @@ test("an invalid spec does not hide that the Gslb exceeds the budget", () => {
   const { reason, message } = status.conditions!.find(({ type }) => type === "Accepted")!;
   assert.match(`${reason}: ${message}`, /^InvalidSpec: 0 of 1 hosts are served; .*spec\.strategy\.type/);
 });
+
+test('a host may be named "constructor"', () => {
+  const { status } = plan({ servers: [server("constructor")], zones: ["constructor"] });
+  assert.deepEqual(Object.keys(status.healthyRecords), ["constructor"]);
+});

@@ -1,4 +1,4 @@
-import type { Condition } from "@meridian/kube";
+import { ownField, type Condition } from "@meridian/kube";
 import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { addressTest } from "../policy/address-filter.ts";
@@ -386,7 +386,7 @@ function* healthyRecords(
     const name = record.dnsName ?? "";
     const targets = allDownModeOf(record) === undefined ? (record.targets ?? []) : [];
     if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
-      healthy[name] = healthy[name]?.concat(targets) ?? targets;
+      healthy[name] = ownField(healthy, name)?.concat(targets) ?? targets;
     yield;
   }
   return healthy;

@@ -67,3 +67,8 @@ test("there are no groups if no weight label matches a target", () => {
   assert.equal(weightGroups({ "weight-0-eu": "10.0.0.1" }, ["10.0.0.1"]), undefined);
   assert.equal(weightGroups({ "weight-eu-0-1": "10.9.9.9" }, ["10.0.0.1"]), undefined);
 });
+
+test("a cluster without a weight gets no label, whatever its geo tag", () => {
+  for (const tag of ["constructor", "toString", "__proto__"])
+    assert.deepEqual(weightLabels({ eu: 1 }, new Map([[tag, { A: ["192.0.2.1"], AAAA: [] }]]), "A"), {});
+});

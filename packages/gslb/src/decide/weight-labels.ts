@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import type { FamilyTargets } from "../names/address-family.ts";
 
 /** Caps the weights read from labels at what the DNS server can handle. A Gslb's weights are far lower. */
@@ -21,7 +22,7 @@ export function weightLabels(
 ): Readonly<Record<string, string>> {
   const labels: Record<string, string> = {};
   for (const [tag, families] of targets) {
-    const weight = weights[tag];
+    const weight = ownField(weights, tag);
     if (weight === undefined) continue;
     for (const [index, target] of families[family].entries())
       labels[`weight-${tag}-${index}-${weight}`] = target;

@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { deepEqual } from "@meridian/kube";
+import { deepEqual, ownField } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import { steadyTraffic, type Drain, type TrafficState } from "../decide/traffic/traffic-state.ts";
@@ -144,7 +144,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     // A lost peer cannot publish the end of its damping.
     const isLost = (geoTag: string): boolean => peers.some((peer) => peer.geoTag === geoTag && !peer.isUp);
     const ends = Object.entries(standing?.flappingUntil ?? {})
-      .map(([geoTag, until]) => [geoTag, until - (clockOffsets[geoTag] ?? 0)] as const)
+      .map(([geoTag, until]) => [geoTag, until - (ownField(clockOffsets, geoTag) ?? 0)] as const)
       .filter(([geoTag, until]) => until > now || !isLost(geoTag));
     const state = {
       ...standing?.state,

@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import { isSameTag } from "../names/geo-tag.ts";
 import { afterOutage, afterRecovery, noFlaps, type FlapState } from "../peers/flap-damping.ts";
 import type { ClusterReport, ReportedOutage } from "../protocol/cluster-report.ts";
@@ -102,7 +103,7 @@ export function resumedOutage(outage: Outage, now: number): Outage {
 }
 
 function nextOutage(outages: Outages, peer: PeerObservation, seen: FleetObservation): Outage | undefined {
-  const before = outages[peer.geoTag];
+  const before = ownField(outages, peer.geoTag);
   const { now } = seen;
   const isOngoing = before !== undefined && before.end === undefined;
   if (peer.reachability === "unreachable")
@@ -147,7 +148,7 @@ function whileLost(
   const isolatedSince = isMajorityWith(witnesses) ? (outage.isolatedSince ?? now) : undefined;
   // A cluster that is itself cut off loses its peers one by one, and regains them before it has read their new reports.
   const withCurrentReport = witnesses.filter(
-    (peer) => peer.respondedAt >= outage.since && !isReturning(outages[peer.geoTag]),
+    (peer) => peer.respondedAt >= outage.since && !isReturning(ownField(outages, peer.geoTag)),
   );
   let { isolation } = outage;
   if (isMajorityWith(withCurrentReport)) isolation ??= "short";

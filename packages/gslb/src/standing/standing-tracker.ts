@@ -1,5 +1,5 @@
 import { EventEmitter } from "node:events";
-import { deepEqual } from "@meridian/kube";
+import { deepEqual, ownField } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
@@ -233,7 +233,8 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
   /** Whether another outage would extend the damping of either end of a link by under a minute, and start no delay. */
   #isFullyDamped(session: PeerSession): boolean {
     const { geoTag, clocks, hostStates } = this.#options;
-    const { [geoTag]: own = 0, [session.geoTag]: peers = 0 } = this.of(session.zone)?.flappingUntil ?? {};
+    const ends = this.of(session.zone)?.flappingUntil;
+    const [own = 0, peers = 0] = [ownField(ends, geoTag), ownField(ends, session.geoTag)];
     const remainingMs = Math.max(own, peers - clocks.offsetOf(session)) - this.#runtime.clock.now();
     return hostStates.longestDelaySeconds === 0 && remainingMs > maxHoldMs - dampedReportIntervalMs;
   }
@@ -258,7 +259,7 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     const stored = store.get("outages", zone);
     return Object.fromEntries(
       entries.map(([geoTag, outage]) => {
-        const { id = NaN, end } = stored?.[geoTag] ?? {};
+        const { id = NaN, end } = ownField(stored, geoTag) ?? {};
         const areBothOngoing = !Number.isNaN(id) && end === undefined && outage.end === undefined;
         return [
           geoTag,

@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import type { ClusterEvent } from "../decide/traffic/traffic-state.ts";
 import { isSameTag } from "../names/geo-tag.ts";
 import { afterOutage, afterRecovery, flappingUntil, noFlaps, type FlapState } from "../peers/flap-damping.ts";
@@ -58,11 +59,11 @@ export function nextStanding(before: ClusterStanding, evidence: Evidence): Clust
   // Requests come first, because one from before a recovery is not meant for it.
   for (const { geoTag, report } of evidence.peers) {
     const requests = report?.standing?.requests ?? [];
-    standing = withRequests(standing, { requests, outage: evidence.outages[geoTag] }, evidence);
+    standing = withRequests(standing, { requests, outage: ownField(evidence.outages, geoTag) }, evidence);
   }
   for (const { geoTag, reachability, report } of evidence.peers) {
     if (reachability !== "reachable" || report === undefined) continue;
-    const reported = outageIn(report, evidence.self, standing.verdicts[geoTag]);
+    const reported = outageIn(report, evidence.self, ownField(standing.verdicts, geoTag));
     if (reported !== undefined) standing = withVerdict(standing, { witness: geoTag, reported }, evidence);
   }
   return standing;
@@ -84,14 +85,14 @@ function withVerdict(
   evidence: Evidence,
 ): ClusterStanding {
   const { now } = evidence;
-  const last = standing.verdicts[witness];
+  const last = ownField(standing.verdicts, witness);
   const isNew = last === undefined || reported.id > last.id + idTolerance;
   if (!isNew && (last.isFinal || reported.id < last.id - idTolerance)) return standing;
   const before: Verdict = isNew
     ? { id: reported.id, startsDelay: false, isFinal: false, flaps: last?.flaps ?? noFlaps }
     : last;
 
-  const own = evidence.outages[witness];
+  const own = ownField(evidence.outages, witness);
   const isDown = isNew && evidence.isCatchingUp(witness) && !wasCut(reported, own, evidence);
   const cutOff = howLongCutOff(reported, (own?.end ?? now) >= now - sameCutMs ? own : undefined);
   const fault = before.fault ?? (isDown ? "down" : cutOff && "cut off");

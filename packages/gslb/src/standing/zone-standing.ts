@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import type { TrafficState } from "../decide/traffic/traffic-state.ts";
 import { flappingUntil } from "../peers/flap-damping.ts";
 import type { LegacyOutage, ReportedStanding } from "../protocol/cluster-report.ts";
@@ -29,7 +30,7 @@ export function zoneStanding(
 ): ZoneStanding {
   const { self, peers, requests, driftMs, now } = evidence;
   const observed = peers.flatMap((peer) => {
-    const outage = evidence.outages[peer.geoTag];
+    const outage = ownField(evidence.outages, peer.geoTag);
     return outage === undefined ? [] : [{ peer, outage, reported: reportedOutage(outage, peer, evidence) }];
   });
   const judged = observed.flatMap(({ peer, outage, reported }) =>
@@ -42,7 +43,9 @@ export function zoneStanding(
     dampsPeers ? onWallClock(outage && flappingUntil(outage.flaps, now)) : undefined;
   const ends = peers.map((peer): [string, number | undefined] => [
     peer.geoTag,
-    isLegacy(peer) ? observedEnd(evidence.outages[peer.geoTag]) : peer.report?.standing?.flappingUntil,
+    isLegacy(peer)
+      ? observedEnd(ownField(evidence.outages, peer.geoTag))
+      : peer.report?.standing?.flappingUntil,
   ]);
   const acknowledgements = Object.entries(standing.verdicts).flatMap(([geoTag, { id, isFinal }]) =>
     isFinal ? [{ geoTag, id }] : [],

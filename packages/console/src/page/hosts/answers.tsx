@@ -1,4 +1,5 @@
 import { listed, percent, type HostDetail } from "@meridian/gslb/diagnosis";
+import { ownField } from "@meridian/gslb/internal";
 import type { ReactNode } from "react";
 import { Panel } from "../panel.tsx";
 
@@ -40,7 +41,7 @@ export function Answers({ clusters, groups, row }: HostDetail): ReactNode {
             <Row key={servers.join()} servers={servers}>
               {owned.map(({ addresses, name }) => (
                 <div key={name} data-series={clusters.findIndex(({ cluster }) => cluster === name) % 6}>
-                  <strong>{name}</strong> {!isSplit && percent(row?.shares[name] ?? 0)}
+                  <strong>{name}</strong> {!isSplit && percent(ownField(row?.shares, name) ?? 0)}
                   <p className="note">{addresses.join(", ")}</p>
                 </div>
               ))}

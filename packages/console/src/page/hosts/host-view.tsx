@@ -1,4 +1,5 @@
 import type { FleetDrain, HostDetail } from "@meridian/gslb/diagnosis";
+import { ownField } from "@meridian/gslb/internal";
 import type { ReactNode } from "react";
 import type { Fault } from "../../console-protocol.ts";
 import { DrainButton } from "../actions/drain-button.tsx";
@@ -99,7 +100,7 @@ function Traffic(props: HostDetail & Pick<HostViewProps, "drains">): ReactNode {
             <tr key={cluster}>
               <RowHeader>{cluster}</RowHeader>
               <td>
-                <ShareBar share={row?.shares[cluster] ?? 0} />
+                <ShareBar share={ownField(row?.shares, cluster) ?? 0} />
               </td>
               <td className="statuses">
                 <Status of={first} /> {second && <Status of={second} />}{" "}

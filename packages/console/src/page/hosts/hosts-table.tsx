@@ -1,4 +1,5 @@
 import { hostStates, percent, type Cluster, type HostRow } from "@meridian/gslb/diagnosis";
+import { ownField } from "@meridian/gslb/internal";
 import {
   createColumnHelper,
   createSortedRowModel,
@@ -36,11 +37,11 @@ function columnsOf(clusters: readonly Cluster[]) {
       ),
     }),
     ...clusters.map(({ name, state }) =>
-      column.accessor((row) => row.shares[name] ?? 0, {
+      column.accessor((row) => ownField(row.shares, name) ?? 0, {
         id: `cluster ${name}`,
         header: state === "stale" ? `${name} (stale)` : name,
         cell({ getValue, row: { original: row } }) {
-          const role = row.roles[name] ?? "unknown";
+          const role = ownField(row.roles, name) ?? "unknown";
           const [tone, text] = roleLabel(role, row.state);
           const share = getValue() > 0 ? percent(getValue()) : "";
           // On a phone, a status that is directly in a cell shrinks to its symbol.

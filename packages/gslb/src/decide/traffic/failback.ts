@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import { canonicalName } from "../../names/dns-name.ts";
 import { isSameTag } from "../../names/geo-tag.ts";
 import { isEligible } from "../../policy/only-clusters.ts";
@@ -185,7 +186,7 @@ function mayServeElsewhere(
   if (!isEligible(facts.policy.strategy, other.geoTag)) return false;
   if (other.serves && isReturning(other, facts)) return true;
   if (!mayServeUnseen(other)) return false;
-  const lostAt = facts.fleet.isolatedSince?.[other.geoTag];
+  const lostAt = ownField(facts.fleet.isolatedSince, other.geoTag);
   return lostAt === undefined || (lostAt > outcome.since && !cameFromReachable(outcome));
 }
 
@@ -209,7 +210,7 @@ export function takesTraffic(member: Member, facts: FailbackFacts): boolean {
 
 /** Whether a peer is back from an outage that its standing does not reflect yet. */
 export function isReturning({ geoTag, contact }: Member, { policy, fleet }: FailbackFacts): boolean {
-  const outageSeconds = fleet.returning?.[geoTag];
+  const outageSeconds = ownField(fleet.returning, geoTag);
   return (
     contact === "reachable" &&
     outageSeconds !== undefined &&

@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import {
   addressFamilies,
   hasTargets,
@@ -26,7 +27,7 @@ import { afterHealth, withPhase, type PeerStanding, type Standing } from "./stan
 export function peerStanding(peer: Member, context: StandingContext, facts: StandingFacts): PeerStanding {
   const { policy, state, now } = facts;
   const { geoTag, contact, report } = peer;
-  const kept = state?.peers?.[geoTag];
+  const kept = ownField(state?.peers, geoTag);
   const delayMs = delayMsOf(policy);
   if (contact === "unknown") return kept ?? {};
   const published = report && publishedStanding(peer, report, facts);
@@ -53,7 +54,7 @@ function publishedStanding({ geoTag }: Member, report: HostReport, facts: Standi
 /** Runs a cluster's own rules on what can be seen of a peer that publishes no standing. */
 function observedStanding(peer: Member, context: StandingContext, facts: StandingFacts): PeerStanding {
   const { policy, state, now } = facts;
-  const kept = state?.peers?.[peer.geoTag];
+  const kept = ownField(state?.peers, peer.geoTag);
   const delayMs = delayMsOf(policy);
   let standing: Standing = {};
   if (delayMs !== undefined && !isViewBehind(peer, facts)) {
@@ -92,7 +93,7 @@ function observedStanding(peer: Member, context: StandingContext, facts: Standin
  */
 function isViewBehind({ geoTag, contact, serves, views }: Member, { state, fleet }: StandingFacts): boolean {
   if (contact !== "reachable" || fleet.standingPeers?.includes(geoTag) !== true) return false;
-  const { isObserved, phase } = state?.peers?.[geoTag] ?? {};
+  const { isObserved, phase } = ownField(state?.peers, geoTag) ?? {};
   const wasSeenHealthy = isObserved === true && phase === "steady";
   if (views.some((view) => peerHasGslb(view) === false)) return wasSeenHealthy;
   return !serves && (wasSeenHealthy || phase === undefined) && views.some(publishesDelay);

@@ -1,3 +1,4 @@
+import { ownField } from "@meridian/kube";
 import type { FamilyTargets } from "../../names/address-family.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { allDownModeOf } from "../host-records.ts";
@@ -47,7 +48,7 @@ export function earlierPhase(
 }
 
 export function onOwnClock(time: number, geoTag: string, { fleet }: StandingFacts): number {
-  return time - (fleet.clockOffsets?.[geoTag] ?? 0);
+  return time - (ownField(fleet.clockOffsets, geoTag) ?? 0);
 }
 
 export function limited({ A, AAAA }: FamilyTargets): FamilyTargets {
