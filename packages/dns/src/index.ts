@@ -48,7 +48,7 @@ export type { ZoneOptions } from "./zone/zone.ts";
 export type { ZoneSoa } from "./zone/zone-apex.ts";
 export type { WireRecord, ZoneDelta, ZoneSnapshot } from "./zone/wire-record.ts";
 export type { AnswerOutcome, SigningContext, UnsignedAnswer, ZoneSigner } from "./zone/zone-signer.ts";
-export type { RecordProblem } from "./zone/record-check.ts";
+export { recordSetProblem, type RecordProblem } from "./zone/record-check.ts";
 export type { AnswerPolicy, GeoGroup, RecordSet, WeightedGroup } from "./zone/record-set.ts";
 export { GeoSelector } from "./geo/geo-selector.ts";
 export type { GeoAddress, GeoChoice, GeoSet } from "./geo/geo-selector.ts";

@@ -22,7 +22,7 @@ import {
   nameToText,
   type Name,
 } from "../name/name.ts";
-import type { ContentBuilder } from "./content-builder.ts";
+import { ContentBuilder } from "./content-builder.ts";
 import type { RecordSet } from "./record-set.ts";
 import { hasData, joinSets, wireSetFromText, type WireSet } from "./wire-set.ts";
 
@@ -86,6 +86,15 @@ export function buildChanges(
     ),
   );
   return { contents, problems };
+}
+
+/** Why an RRset would be rejected below the apex of any zone that is not presigned, whatever its other records. */
+export function recordSetProblem(set: RecordSet): string | undefined {
+  const origin = nameFromText(".");
+  // No zone's origin compresses names in RDATA better than the owner does.
+  const builder = new ContentBuilder(readOwner(set.name, { origin, report() {} }) ?? origin);
+  return buildChanges(new Map([[set.name, [set]]]), { origin, builder, signedElsewhere: false }).problems[0]
+    ?.message;
 }
 
 /** Builds the content block of one owner. Invalid RRsets are reported and omitted. */

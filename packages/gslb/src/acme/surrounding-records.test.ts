@@ -30,3 +30,18 @@ test("a large wildcard is copied whole, and a change to its last target outdates
 test("both copies of a WKS record count with their bitmap", () => {
   assert.ok(belowWildcard("WKS", ["192.0.2.1 6 65535"]).surrounding.copyBytes(challenge) > 2 * 8_192);
 });
+
+test("an invalid record does not mask a newer one that redirects a challenge", () => {
+  const index = new RecordIndex();
+  for (const [key, target] of Object.entries({ a: "", b: "ns.y" }))
+    index.set({
+      key,
+      since: "",
+      isOwn: false,
+      records: [{ dnsName: "sub.x", recordType: "NS", targets: [target] }],
+    });
+  assert.equal(
+    new SurroundingRecords(index, "x").redirection("_acme-challenge.sub.x"),
+    "the NS record at sub.x",
+  );
+});

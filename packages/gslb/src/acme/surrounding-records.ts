@@ -88,7 +88,7 @@ export class SurroundingRecords {
     for (const { name, type } of sets.filter(isPlaceholder)) {
       const claim = this.#index
         .claimsAt(name)
-        .find((each) => each.type === type && each.bytes > builtBytesMax);
+        .find((each) => each.type === type && !each.invalidity && each.bytes > builtBytesMax);
       if (claim !== undefined) size += claim.bytes - (itemBytes - '"",'.length) * claim.targets.length;
     }
     return size;
@@ -116,11 +116,12 @@ export class SurroundingRecords {
     return [];
   }
 
-  /** Thousands of DNSEndpoints can define a name, and only the oldest for each type can be served. */
+  /** Thousands of DNSEndpoints can define a name, and only the oldest valid one of each type can be served. */
   #resolve(name: string, transform: (claim: Claim) => Claim = placeholderIfLarge): readonly RecordSet[] {
     const types = new Set<string>();
     const candidates = this.#index
       .claimsAt(name)
+      .filter(({ invalidity }) => invalidity === undefined)
       .filter(({ type, isOwn, isPeerOnly }) => isOwn || isPeerOnly || types.size < types.add(type).size)
       .map(transform);
     return this.#index.resolve(name, this.#zone, {

@@ -108,6 +108,19 @@ test("a name keeps full record sets of the common types", async () => {
   assert.deepEqual([notes, zone.recordSetsOf(app).length], [[], 3]);
 });
 
+test("a record set that fits only with name compression is served", async () => {
+  const { put, settle, notes, zone } = await openFixture();
+  put("tenant/a", [
+    record(
+      app,
+      "MX",
+      times(2_500, (at) => `1 m${at}.${origin}`),
+    ),
+  ]);
+  await settle();
+  assert.deepEqual([notes, zone.recordSetsOf(app)[0]?.data.length], [[], 2_500]);
+});
+
 test("the types that fit at a name do not depend on the order of edits", () => {
   const all = times(600, (at) => record(app, `TYPE${1000 + at}`));
   const typesAfter = (...edits: DnsEndpointRecord[][]): string[] => {

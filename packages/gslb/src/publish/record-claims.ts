@@ -33,6 +33,8 @@ export interface Claim extends MergedRecords {
   readonly bytes: number;
   /** Whether it loses a conflict, and `resolve` has returned that problem for reporting. */
   isReported: boolean;
+  /** Why it cannot be served, whatever the other claims. Set before it is indexed, and never for planned records. */
+  invalidity?: string;
 }
 
 /** A claim that was added, replaced or removed. */

@@ -405,6 +405,12 @@ for (const [dnsName, recordType, targets, reason] of [
   ["app.x", "DNAME", [""], /has no targets/],
   ["*.app.x", "NS", ["ns.example.net"], /at a wildcard/],
   ["x", "CNAME", ["example.net"], /zone apex/],
+  ["app.x", "NS", ["ns..example.net"], /NS cannot be served/],
+  ["app.x", "DNAME", ["a.example.net", "b.example.net"], /only one DNAME/],
+  ["app.x", "CNAME", ["a..example.net"], /CNAME cannot be served/],
+  ["app.x", "A", ["nonsense"], /invalid targets/],
+  ["app.x", "AAAA", ["192.0.2.1"], /invalid targets/],
+  ["app.x", "NS", ["n".repeat(500_000)], /too large/],
 ] as const)
   test(`an older ${recordType} at ${dnsName} that cannot be served does not displace a Gslb`, () => {
     const recordIndex = indexOf(
@@ -426,11 +432,33 @@ test("data in the generic form gets no final dot", () => {
   assert.deepEqual(dataOf(recordIndex, "app.x"), { MX: targets });
 });
 
-test("an invalid record does not disable a host's fallback name", () => {
-  const labels = { [fallbackNameLabel]: "example.net" };
-  const recordIndex = indexOf(
-    object("d/app", [a("app.x", ["example.net"], { recordType: "CNAME", labels })], { isOwn: true }),
-    object("other/new", [{ dnsName: "app.x", recordType: "NS" }]),
-  );
-  assert.deepEqual(dataOf(recordIndex, "app.x"), { CNAME: ["example.net."] });
+for (const [shape, record] of Object.entries({
+  "an NS record without targets": { recordType: "NS" },
+  "an NS record that would hide the host": { recordType: "NS", targets: ["ns.example.net"] },
+  "an MX record without a preference": { recordType: "MX", targets: ["mail.example.net"] },
+  "a TXT record over the DNS limit": { recordType: "TXT", targets: ["x".repeat(70_000)] },
+  "a record of an unknown type": { recordType: "TEXT", targets: ["x"] },
+}))
+  test(`${shape} does not disable a host's fallback name`, () => {
+    const labels = { [fallbackNameLabel]: "example.net" };
+    const recordIndex = indexOf(
+      object("d/app", [a("app.x", ["example.net"], { recordType: "CNAME", labels })], { isOwn: true }),
+      object("other/new", [{ dnsName: "app.x", ...record }]),
+    );
+    assert.deepEqual(dataOf(recordIndex, "app.x"), { CNAME: ["example.net."] });
+  });
+
+test("an older NS record hides the hosts below it only while it is served", () => {
+  const above = (key: string, recordType: string, target: string) =>
+    object(key, [a("sub.x", [target], { recordType })]);
+  const recordIndex = indexOf(object("d/app", [a("app.sub.x", ["192.0.2.1"])], { isOwn: true }));
+  for (const [change, isServed] of [
+    [above("b/ns", "NS", "ns.y"), false],
+    [above("a/alias", "CNAME", "y"), true],
+    [object("a/alias", []), false],
+    [above("b/ns", "NS", "ns..y"), true],
+  ] as const) {
+    assert.ok(recordIndex.set(change).has("app.sub.x"));
+    assert.deepEqual(dataOf(recordIndex, "app.sub.x"), isServed ? { A: ["192.0.2.1"] } : {});
+  }
 });

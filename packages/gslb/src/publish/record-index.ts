@@ -1,4 +1,4 @@
-import type { RecordSet } from "@meridian/dns";
+import { recordSetProblem, type RecordSet } from "@meridian/dns";
 import { getOrInsert } from "@meridian/runtime/internal";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
@@ -6,6 +6,7 @@ import { isInZone } from "../names/dns-name.ts";
 import { fallbackNameAnnotation } from "../policy/when-all-down.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { shortenMiddle } from "../text/short-text.ts";
 import {
   byAge,
   claimsOf,
@@ -55,6 +56,8 @@ interface Cover {
   readonly claim: Claim;
   /** The key of an older Gslb with a name at or below the claim. If set, the claim is rejected. */
   readonly hiddenOwner: string | undefined;
+  /** Whether the claim is rejected because the name has an older CNAME. */
+  readonly losesToCname: boolean;
 }
 
 /**
@@ -116,6 +119,12 @@ export class RecordIndex {
       claims,
       object === undefined ? new Map() : yield* claimsOf(object, this.#modes),
     );
+    if (object?.isOwn === false && !object.isPeerOnly)
+      for (const { after } of diff.edits) {
+        yield;
+        const problem = after && (invalidityOf(after) ?? dataProblem(after, this.#modes));
+        if (problem !== undefined) after!.invalidity = shortenMiddle(problem);
+      }
     return () => {
       if (object !== undefined) this.#indexed.set(object.records, diff.claims);
       return this.#commit(key, diff);
@@ -154,7 +163,7 @@ export class RecordIndex {
   } {
     const all = claimsAt?.(name) ?? this.claimsAt(name);
     const active = all.filter((claim) => !this.#isIgnored(claim, all));
-    const { claims, problems } = withoutRefusedAlias(active);
+    const { claims, problems } = withoutRefusedAlias(active, this.#covers.get(name));
     const winners = new Map<string, Claim>();
     const coverProblems = new Map<string, string | undefined>();
     for (const claim of claims) {
@@ -245,8 +254,14 @@ export class RecordIndex {
     const before = this.#covers.get(name);
     const claim = this.#names.get(name)?.find(isCover);
     if (claim === undefined) this.#covers.delete(name);
-    else
-      this.#covers.set(name, { claim, hiddenOwner: this.#hiddenOwnerAfter(changedKey, { claim, before }) });
+    else {
+      const { type, labels } = this.claimsAt(name).find(({ invalidity }) => invalidity === undefined)!;
+      this.#covers.set(name, {
+        claim,
+        hiddenOwner: this.#hiddenOwnerAfter(changedKey, { claim, before }),
+        losesToCname: type === "CNAME" && labels[fallbackNameLabel] === undefined,
+      });
+    }
     const [was, is] = [acceptedClaim(before), acceptedClaim(this.#covers.get(name))];
     return was?.key !== is?.key || was?.since !== is?.since || was?.type !== is?.type;
   }
@@ -340,7 +355,7 @@ function sizeProblem(claim: Claim): string {
 
 /** The cover's claim, unless it is rejected. */
 function acceptedClaim(cover: Cover | undefined): Claim | undefined {
-  return cover?.hiddenOwner === undefined ? cover?.claim : undefined;
+  return cover?.hiddenOwner === undefined && !cover?.losesToCname ? cover?.claim : undefined;
 }
 
 function declaredPolicy(claim: Claim | undefined): DeclaredPolicy | undefined {
@@ -374,14 +389,24 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
 }
 
 /** A host with other records cannot become a CNAME. They stay, whichever is older, and the host has no addresses instead. */
-function withoutRefusedAlias(claims: readonly Claim[]): {
+function withoutRefusedAlias(
+  claims: readonly Claim[],
+  cover: Cover | undefined,
+): {
   claims: readonly Claim[];
   problems: EndpointProblem[];
 } {
-  const host = claims.find(({ labels }) => labels[fallbackNameLabel] !== undefined);
+  const host = claims.find(
+    ({ labels, invalidity }) => labels[fallbackNameLabel] !== undefined && !invalidity,
+  );
   const other =
     host &&
-    claims.find((claim) => !["A", "AAAA", "CNAME"].includes(claim.type) && invalidityOf(claim) === undefined);
+    claims.find(
+      (claim) =>
+        !["A", "AAAA", "CNAME"].includes(claim.type) &&
+        invalidityOf(claim) === undefined &&
+        !(isCover(claim) && cover?.hiddenOwner !== undefined),
+    );
   if (host === undefined || other === undefined) return { claims, problems: [] };
   const message = `annotation ${fallbackNameAnnotation} is ignored for ${host.name} because a CNAME cannot coexist with the ${other.type} record in DNSEndpoint ${other.key}; remove that record, or use meridian/fallback-addresses`;
   return {
@@ -392,7 +417,7 @@ function withoutRefusedAlias(claims: readonly Claim[]): {
   };
 }
 
-/** Why a claim is invalid regardless of other claims. Its targets are parsed only later, by the zone. */
+/** Why a claim is invalid regardless of other claims. */
 function invalidityOf(claim: Claim, origin?: string): string | undefined {
   if (isLocalTargetsName(claim.name) && !claim.isOwn)
     return `${claim.name} is reserved for the peer protocol and can only be set by a Gslb; use another name`;
@@ -404,7 +429,16 @@ function invalidityOf(claim: Claim, origin?: string): string | undefined {
     return `${claim.name} ${claim.type} cannot be served at a wildcard (RFC 4592 §4); use an explicit name`;
   if (claim.type === "CNAME" && claim.name === origin && !claim.isOwn && !claim.isPeerOnly)
     return `${claim.name} CNAME cannot be served at the zone apex; use A and AAAA records`;
-  return undefined;
+  return claim.invalidity;
+}
+
+/** Why none of a claim's targets can be served. It builds the record set, so call it once per claim. */
+function dataProblem(claim: Claim, modes: AnswerModes): string | undefined {
+  if (oversizedClaims([claim]).size > 0) return sizeProblem(claim);
+  const { set, refused } = toRecordSet(claim, modes);
+  if (set.data.length === 0 && refused.length > 0) return refusedTargets(claim, refused);
+  const problem = recordSetProblem(set);
+  return problem && `${claim.name} ${claim.type} cannot be served: ${problem}`;
 }
 
 function conflictOf(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
