@@ -111,7 +111,7 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
   const sources = cluster.staticSources(host).map((key) => {
     const isRefused = published?.overBudget?.some(
-      (each) => each.kind === "DNSEndpoint" && objectKey(each) === key,
+      (each) => each.kind === "DNSEndpoint" && each.limit !== "map" && objectKey(each) === key,
     );
     return isRefused ? `${key} (which exceeds the memory budget, so they may not be served)` : key;
   });
@@ -122,9 +122,10 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     overBudgetHint(published?.overBudget),
     oversizedPeerHint(peers.flatMap(({ geoTag, oversized }) => (oversized ? geoTag : []))),
   ].filter((hint) => hint !== undefined);
-  if (hints.length > 0) return `this host is not served; ${hints.join("; or ")}`;
+  const prefix = hints.length > 0 ? "this host is not served; " : "";
   const gslbs = gslbsWithoutHosts();
   if (gslbs.length > 0)
-    return `this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`;
+    hints.push(`this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`);
+  if (hints.length > 0) return prefix + hints.join("; or ");
   return isComplete ? "no Gslb has this host" : "none of the Gslbs that could be listed has this host";
 }

@@ -93,7 +93,7 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | unde
     const hint = isKnown(facts)
       ? undefined
       : (overBudgetHint(facts.overBudget) ?? oversizedPeerHint(oversized));
-    return hint === undefined ? `${text}${unresolvedText(facts)}` : `${facts.host} is not served; ${hint}`;
+    return (hint === undefined ? text : `${facts.host} is not served; ${hint}`) + unresolvedText(facts);
   }
   if (facts.latest === undefined) return `Gslb ${facts.holder} has not been reconciled yet`;
   if (plan === undefined)

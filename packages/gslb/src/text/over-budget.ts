@@ -1,16 +1,20 @@
 import { objectKey } from "@meridian/kube";
+import type { OverBudgetObject } from "../resources/budget-reading.ts";
 
 const objectsMax = 5;
 /** No host is refused because of these. */
 const kindsWithoutHosts = ["Addresses", "Peer"];
 
 /** A refused host is not tracked, so the objects that may have it are named instead. `undefined` if there are none. */
-export function overBudgetHint(
-  objects: readonly Readonly<Record<"kind" | "namespace" | "name", string>>[] = [],
-): string | undefined {
+export function overBudgetHint(objects: readonly OverBudgetObject[] = []): string | undefined {
   const names = objects
-    .filter(({ kind }) => !kindsWithoutHosts.includes(kind))
-    .map((object) => `${object.kind} ${objectKey(object)}`);
+    .filter(({ kind, limit }) => limit !== "map" && !kindsWithoutHosts.includes(kind))
+    // The caches report one object per namespace, which stands for all that they ignore there.
+    .map((object) =>
+      object.limit === "cache"
+        ? `an ignored object in namespace ${object.namespace}`
+        : `${object.kind} ${objectKey(object)}`,
+    );
   if (names.length === 0) return undefined;
   // The published list is limited, so the number of the others is unknown.
   const shown = names.slice(0, objectsMax).join(", ") + (names.length > objectsMax ? " and others" : "");

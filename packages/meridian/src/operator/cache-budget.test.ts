@@ -124,6 +124,19 @@ async function open(budget = {}) {
   };
 }
 
+test("explain names a namespace that overflows the caches, and not its unrelated Ingress", async () => {
+  const { fleet, client, settle, flood } = await open();
+  await flood("other", "zyxwvu");
+  await settle(createGslb(client(), "typo", { strategy: { type: "roundRobin" } }));
+  const host = `typo.${zone}`;
+  const view = await fleet.complete(
+    readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]),
+  );
+  const { clusters } = await fleet.complete(view.host(host));
+  for (const { problem } of [clusters[0]!, fleet.clusters.get("eu")!.operator.explain(host)])
+    assert.match(problem!, /memory budget: an ignored object in namespace other \(.*demo\/typo/);
+});
+
 test("the newest objects of a namespace that overflows the caches are ignored, and the same ones after a restart", async () => {
   const { fleet, client, settle, createApp, answer, restart, refused, cachedIngresses, flood } = await open();
   await flood("other", "zyxwvutsrq");
