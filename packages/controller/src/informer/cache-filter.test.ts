@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType, type ConfigMap } from "@meridian/kube";
+import { Registry } from "prom-client";
 import { readingOf } from "../client/object-reading.ts";
+import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
 import type { CollectionClient } from "../reflector/reflector-options.ts";
 import { testApi } from "../testing/index.ts";
 import { Informer } from "./informer.ts";
@@ -123,6 +125,10 @@ test("fetchOmitted brings objects back while the watch continues, but not one th
     [[...informer.lister.keys()].sort(), informer.status.watches],
     [["demo/a", "demo/c", "demo/d"], 1],
   );
+  const registry = new Registry();
+  registerInformerMetrics(registry, [informer]);
+  assert.match(await registry.metrics(), /^reflector_lists_total\S+ 2$/m);
+  assert.equal(informer.status.resyncs, 0);
   stopping.abort(new Error("stopped"));
   await clock.outcome(running);
   assert.equal(await informer.fetchOmitted(), false);

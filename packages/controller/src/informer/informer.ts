@@ -535,6 +535,7 @@ function older(a: string, b: string): string {
 function sumOf(a: ReflectorCounts, b: ReflectorCounts): ReflectorCounts {
   return {
     replaces: a.replaces + b.replaces,
+    fetches: (a.fetches ?? 0) + (b.fetches ?? 0),
     watches: a.watches + b.watches,
     expired: a.expired + b.expired,
     events: a.events + b.events,

@@ -28,7 +28,7 @@ export function registerInformerMetrics(registry: Registry, informers: readonly 
   };
   read(Counter, "reflector_lists_total", {
     help: "Total number of completed lists, including streaming lists.",
-    of: ({ replaces }) => replaces,
+    of: ({ replaces, fetches = 0 }) => replaces + fetches,
   });
   read(Counter, "reflector_watches_total", {
     help: "Total number of watches opened.",

@@ -65,8 +65,10 @@ export interface LastFailure {
 
 /** An informer's list and watch counters. */
 export interface ReflectorCounts {
-  /** Completed lists, including streaming lists. */
+  /** Completed lists that replaced the cache, including streaming lists. */
   readonly replaces: number;
+  /** Completed lists of `Informer.fetchOmitted`. */
+  readonly fetches?: number;
   /** Watches opened. */
   readonly watches: number;
   /** Expired resource version errors (410 Gone). */

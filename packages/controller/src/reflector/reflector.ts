@@ -44,7 +44,16 @@ export class Reflector {
   #relistCause: Error | undefined;
   #abortWatch: ((reason: unknown) => void) | undefined;
   #lastActivityMs = Number.NEGATIVE_INFINITY;
-  #counts = { replaces: 0, watches: 0, expired: 0, events: 0, bookmarks: 0, skipped: 0, failures: 0 };
+  #counts = {
+    replaces: 0,
+    fetches: 0,
+    watches: 0,
+    expired: 0,
+    events: 0,
+    bookmarks: 0,
+    skipped: 0,
+    failures: 0,
+  };
 
   constructor(
     runtime: {
@@ -103,6 +112,7 @@ export class Reflector {
       const query = { ...this.#selection, signal, wireFormat, compressed, mapLimit, limit, continueToken };
       continueToken = (await client.listRaw(type, query, onItem)).continue;
     } while (continueToken !== undefined && continueToken !== "");
+    this.#counts.fetches++;
   }
 
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
