@@ -51,7 +51,7 @@ test("a Gslb over the budget is an error only if it lacks hosts", () => {
   const fault = { type: "Accepted", status: "False", reason: "OverBudget", hosts: ["app"] } as const;
   const gslbFaults = [
     { ...fault, gslb: "demo/a", message: "1 of 1 hosts are served, without health checks: ..." },
-    { ...fault, gslb: "demo/b", message: "1 of 2 hosts are served: ..." },
+    { ...fault, gslb: "demo/b", message: "any wording", lacksHosts: true },
   ];
   const { problems } = fleetSummary(
     { clusters: [{ ...cluster("eu", []), gslbFaults }], unmatched: [] },

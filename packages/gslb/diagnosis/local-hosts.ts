@@ -13,7 +13,7 @@ import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
 import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
-import { hostsIn, rejectedHostsIn } from "../src/text/stored-messages.ts";
+import { hostsIn, isCacheOmission, rejectedHostsIn } from "../src/text/stored-messages.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
@@ -55,6 +55,8 @@ export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" 
   readonly gslb: string;
   readonly hosts: readonly string[];
   readonly since?: string;
+  /** Whether the memory budget keeps hosts from being served, and not only addresses or checks. */
+  readonly lacksHosts?: boolean;
 }
 
 /** The hosts and faults of one Gslb. */
@@ -186,6 +188,9 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
       type === "Accepted" ? rejectedHostsIn(message).map(canonicalName) : type === "Healthy" ? unhealthy : [];
     return named.length > 0 ? named : hosts;
   };
+  // The count is missing under an outdated CRD, and while an embedded Ingress is rejected.
+  const refusesHosts = (reason: string): boolean =>
+    status.overBudgetHosts === undefined ? reason === "OverBudget" : status.overBudgetHosts > 0;
   return status.conditions
     .filter(needsAttention)
     .map(({ type, status: value, reason, message, lastTransitionTime }) => ({
@@ -196,5 +201,7 @@ function faultsOf({ metadata, status }: Gslb, healths: ReadonlyMap<string, strin
       reason,
       message,
       hosts: affectedHosts(type, message),
+      lacksHosts:
+        (type === "Accepted" && refusesHosts(reason)) || (hosts.length === 0 && isCacheOmission(message)),
     }));
 }

@@ -10,7 +10,6 @@ import {
   isCacheOmission,
   isMapTruncation,
   isTooLarge,
-  lacksHostsForBudget,
 } from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
@@ -188,25 +187,26 @@ export function gslbProblems(
   faults: readonly GslbFault[],
 ): readonly Problem[] {
   const shown = faults.filter(({ type }) => published === undefined || type !== "PeersReachable");
-  const lacksHosts = ({ message, hosts }: GslbFault): boolean => lacksHostsForBudget(message, hosts.length);
-  return groupBy(shown, (fault) => `${fault.type} ${fault.reason} ${lacksHosts(fault)}`).map((group) => {
-    const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
-    const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
-    const isSplit = type === "AnswersAgree";
-    const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
-    const failsCheck = faults.some((each) => each.gslb === gslb && each.reason === "HealthCheckFailing");
-    const cause = type === "Healthy" && failsCheck ? "HealthCheckFailing" : causeOf(reason, message);
-    return {
-      severity: isSplit || lacksHosts(group[0]) ? "error" : "warning",
-      reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
-      cluster: name,
-      message: `Gslb ${gslb} in ${name}: ${text}${more}`,
-      remedy: remedy ?? gslbRemedies.get(cause) ?? gslbRemedies.get(type) ?? otherRemedy,
-      ...omitUndefined({ since: group.flatMap(({ since }) => since || []).sort()[0] }),
-      // The status of such a Gslb lists only the hosts that were not refused.
-      ...sample(reason === "OverBudget" ? [] : group.flatMap(({ hosts }) => hosts)),
-    };
-  });
+  return groupBy(shown, (fault) => `${fault.type} ${fault.reason} ${fault.lacksHosts === true}`).map(
+    (group) => {
+      const { gslb, type, reason, message } = group.reduce((a, b) => (b.gslb < a.gslb ? b : a));
+      const more = group.length > 1 ? ` (and ${counted(group.length - 1, "more Gslb")})` : "";
+      const isSplit = type === "AnswersAgree";
+      const { text, remedy } = isSplit ? differenceIn(message) : { text: message };
+      const failsCheck = faults.some((each) => each.gslb === gslb && each.reason === "HealthCheckFailing");
+      const cause = type === "Healthy" && failsCheck ? "HealthCheckFailing" : causeOf(reason, message);
+      return {
+        severity: isSplit || group[0].lacksHosts ? "error" : "warning",
+        reason: isSplit && !isGeoTagConflict({ cause: reason }) ? "AnswersDiffer" : reason,
+        cluster: name,
+        message: `Gslb ${gslb} in ${name}: ${text}${more}`,
+        remedy: remedy ?? gslbRemedies.get(cause) ?? gslbRemedies.get(type) ?? otherRemedy,
+        ...omitUndefined({ since: group.flatMap(({ since }) => since || []).sort()[0] }),
+        // The status of such a Gslb lists only the hosts that were not refused.
+        ...sample(reason === "OverBudget" ? [] : group.flatMap(({ hosts }) => hosts)),
+      };
+    },
+  );
 }
 
 function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): readonly Problem[] {

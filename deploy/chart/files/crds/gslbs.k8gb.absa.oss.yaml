@@ -316,6 +316,10 @@ spec:
                   type: string
                   description: The geo tags of the clusters that the hosts are answered from,
                     separated by commas.
+                overBudgetHosts:
+                  type: integer
+                  description: How many hosts the memory budget refuses. Absent if the Gslb is
+                    within the budget.
                 loadBalancer:
                   type: object
                   description: Where clients reach the hosts in this cluster.

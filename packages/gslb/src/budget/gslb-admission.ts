@@ -117,11 +117,13 @@ export class GslbAdmission {
     return {
       message: `${kept.length} of ${servers.length} hosts are served${addressesText}${servicesText}${checksText}: ${refused.message}${policyText}`,
       limit(requested) {
+        const outcome = keepsLastServices ? tooManyServices : requested.resolved.outcome;
         const limited = {
           gslb: skipsChecks ? withoutChecks(requested.gslb) : requested.gslb,
-          resolved: keepsLastServices
-            ? { ...requested.resolved, outcome: tooManyServices }
-            : requested.resolved,
+          resolved: {
+            ...requested.resolved,
+            outcome: { ...outcome, overBudgetHosts: servers.length - kept.length },
+          },
         };
         return withHosts(limited, keptHosts);
       },

@@ -1,7 +1,7 @@
 import type { AddressFamily, FamilyTargets } from "../names/address-family.ts";
 import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { Gslb, GslbProxy } from "../resources/gslb.ts";
+import type { Gslb, GslbProxy, GslbStatus } from "../resources/gslb.ts";
 import type { Difference } from "./difference.ts";
 import type { CheckVerdicts, ProbeFacts } from "./health/health-check-plan.ts";
 import type { BackendState } from "./health/health.ts";
@@ -101,20 +101,22 @@ export interface ReferenceProblem {
 }
 
 /** The result of resolving a Gslb's reference. */
-export type ReferenceOutcome =
-  | {
-      readonly kind: "resolved";
-      readonly servers: readonly Server[];
-      readonly problems?: readonly ReferenceProblem[];
-      readonly proxies?: readonly GslbProxy[];
-      /** Limits of the health check, for the `ResolvedRefs` message. */
-      readonly notes?: readonly string[];
-      /** About annotations that have no effect where they are, for the `Accepted` message. */
-      readonly warnings?: readonly string[];
-      /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
-      readonly isCanary?: boolean;
-    }
-  | ({ readonly kind: "failed" } & ReferenceFailure);
+export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
+  (
+    | {
+        readonly kind: "resolved";
+        readonly servers: readonly Server[];
+        readonly problems?: readonly ReferenceProblem[];
+        readonly proxies?: readonly GslbProxy[];
+        /** Limits of the health check, for the `ResolvedRefs` message. */
+        readonly notes?: readonly string[];
+        /** About annotations that have no effect where they are, for the `Accepted` message. */
+        readonly warnings?: readonly string[];
+        /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
+        readonly isCanary?: boolean;
+      }
+    | ({ readonly kind: "failed" } & ReferenceFailure)
+  );
 
 /** The addresses at which this cluster serves a Gslb's hosts. */
 export interface ExposedOutcome {

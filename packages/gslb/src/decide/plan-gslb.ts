@@ -149,6 +149,7 @@ export function* planInSteps(
     serviceHealth,
     hosts: hosts.map((host) => host.host).join(", "),
     ...(answeredFrom && { answeredFrom }),
+    ...(reference.overBudgetHosts !== undefined && { overBudgetHosts: reference.overBudgetHosts }),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
     servers: statusServers,
     ...(proxies && { proxies }),

@@ -178,6 +178,10 @@ const status: StructuralSchema = {
     geoTag: text("The geo tag of this cluster."),
     hosts: text("The hosts of the Gslb, separated by commas."),
     answeredFrom: text("The geo tags of the clusters that the hosts are answered from, separated by commas."),
+    overBudgetHosts: {
+      type: "integer",
+      description: "How many hosts the memory budget refuses. Absent if the Gslb is within the budget.",
+    },
     loadBalancer: {
       type: "object",
       description: "Where clients reach the hosts in this cluster.",

@@ -73,6 +73,8 @@ export interface GslbStatus {
   readonly hosts?: string;
   /** The geo tags of the clusters that any host is answered from, joined like `hosts`. Absent if there are none. */
   readonly answeredFrom?: string;
+  /** How many hosts the memory budget refuses. Absent if the Gslb is within the budget. */
+  readonly overBudgetHosts?: number;
   readonly loadBalancer?: { readonly exposedIps?: readonly string[] };
   readonly servers?: readonly GslbServer[];
   readonly proxies?: readonly GslbProxy[];

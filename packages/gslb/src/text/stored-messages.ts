@@ -76,12 +76,6 @@ export function isCacheOmission(message: string): boolean {
   return message.includes(cacheOmissionText);
 }
 
-/** Whether a Gslb's condition says that the memory budget keeps hosts from being served, and not only addresses or checks. */
-export function lacksHostsForBudget(message: string, servedHosts: number): boolean {
-  const [, served, wanted] = /^(\d+) of (\d+) hosts are served/.exec(message) ?? [];
-  return served !== wanted || (servedHosts === 0 && isCacheOmission(message));
-}
-
 /** Who rejected a write, given the error's message. */
 export function rejectedBy(message: string): string {
   return isMapTruncation(message) ? "the operator" : "the API server";

@@ -126,6 +126,18 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
   assert.deepEqual([(await accepted("app")).status, answer("app9"), refused()], ["True", ["192.0.2.1"], []]);
 });
 
+test("a Gslb's status counts its refused hosts until they fit", async () => {
+  const { fleet, cluster, setHosts } = await open();
+  for (const [count, refused] of [
+    [500, 500],
+    [10, undefined],
+  ] as const) {
+    await setHosts("app", count);
+    const { status } = await fleet.complete(cluster().client.get<Gslb>(gslbType, ref("app")));
+    assert.equal(status!.overBudgetHosts, refused);
+  }
+});
+
 test("a refused Gslb is admitted when another one makes room", async () => {
   const { settle, createApp, answer, refused, setHosts } = await open();
   await setHosts("app", 60);
