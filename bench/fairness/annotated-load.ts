@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { types } from "../../test/simulation/fleet/application.ts";
-import { ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import { ownTag, peerTag } from "../footprint/image-cluster.ts";
 import {
   indexes,
   largeGslb,

@@ -6,14 +6,15 @@ import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
-import { ownTag } from "../footprint/footprint-fleet.ts";
+import { ownTag } from "../footprint/image-cluster.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import { appName, hostName, targetOf } from "../gslb/fleet-addresses.ts";
 import type { Failover, FailoverTimerOptions } from "./failover-timer.ts";
+import { startLoadBalancer } from "./load-balancer.ts";
 import { setReady } from "./tenant-loads.ts";
 import { untilAnswered } from "./until-answered.ts";
 
-const { folder, kubeconfig, timed, pid } = workerData as FailoverTimerOptions;
+const { folder, kubeconfig, timed, pid, loadBalancer } = workerData as FailoverTimerOptions;
 const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
 const client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
 const small = { namespace: namespaceName, name: appName(0) };
@@ -33,6 +34,7 @@ let isStopped = false;
 
 // On Linux this affects only the calling thread. It needs root, as the containers do.
 setPriority(constants.priority.PRIORITY_HIGH);
+if (loadBalancer !== undefined) await startLoadBalancer(loadBalancer.address, loadBalancer.ports);
 parentPort!.on("message", (command: "start" | "stop") => {
   isStopped = command === "stop";
   if (!isStopped) void timeFailovers().then((failovers) => parentPort!.postMessage(failovers));

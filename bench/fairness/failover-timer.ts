@@ -9,6 +9,8 @@ export interface FailoverTimerOptions {
   readonly timed: { readonly address: string; readonly name: string };
   /** The operator's process. */
   readonly pid: number;
+  /** Runs the replicas' load balancer in the same thread, where the large changes cannot delay it. */
+  readonly loadBalancer?: { readonly address: string; readonly ports: readonly number[] } | undefined;
 }
 
 export interface Failover {

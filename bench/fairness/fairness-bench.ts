@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
+import { KubeClient } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { types } from "../../test/simulation/fleet/application.ts";
+import { namespaceName, types } from "../../test/simulation/fleet/application.ts";
 import { until } from "../../test/support/eventually.ts";
-import { startContainer, type Container } from "../../test/support/container.ts";
+import { startContainer, type Container, type ContainerOptions } from "../../test/support/container.ts";
 import { startMeridianApiserver } from "../../test/support/meridian-apiserver.ts";
-import { FootprintFleet, ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import { FootprintFleet } from "../footprint/footprint-fleet.ts";
 import {
   memoryVolume,
   runImageBench,
@@ -15,9 +15,10 @@ import {
   type CaseRun,
   type ImageCase,
 } from "../footprint/image-bench.ts";
+import { ImageCluster, ownTag, peerTag, type ControlPlane } from "../footprint/image-cluster.ts";
 import { containerFailure } from "../footprint/measure-start.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
-import { dnsPort, hostName, targetOf } from "../gslb/fleet-addresses.ts";
+import { appName, dnsPort, freeNetwork, hostName, targetOf } from "../gslb/fleet-addresses.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { Sample } from "../report/sample.ts";
 import type { SingleSection } from "../report/single-section.ts";
@@ -25,7 +26,6 @@ import { summary } from "../summary.ts";
 import { annotatedGslb, checkedAddress, manyAddresses } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
 import { FailoverTimer } from "./failover-timer.ts";
-import { startLoadBalancer } from "./load-balancer.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
 import { timedAtPeer } from "./peer-failovers.ts";
 import {
@@ -33,6 +33,7 @@ import {
   indexes,
   largeEndpoint,
   largeGslb,
+  setReady,
   tenantNamespace,
   withoutKey,
   type TenantLoad,
@@ -50,12 +51,16 @@ export interface FairnessSettings {
   readonly afterMs: number;
 }
 
-interface Cluster {
-  readonly client: KubeClient;
+interface LoadRun extends CaseRun {
+  readonly load: TenantLoad;
+  readonly limitMiB: number;
+  readonly afterMs: number;
+}
+
+interface Fleet {
+  readonly cluster: ImageCluster;
   readonly peerClient: KubeClient;
-  readonly address: string;
   readonly timer: FailoverTimer;
-  readonly scrape: () => Promise<unknown>;
 }
 
 const results: SingleSection = {
@@ -66,7 +71,7 @@ const results: SingleSection = {
     reading: [
       "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), health checks enabled, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
       "- A failover is timed from the API server's response until the DNS answer changes, in a thread that has a high CPU priority and makes no other change. `CPU` is the time that the operator's main thread ran meanwhile, which includes other work while the API server's event is late.",
-      "- Where a failover is timed at the peer, the peer has the normal CPU priority. Two replicas share one address through a load balancer, and `CPU` is that of the first.",
+      "- Where a failover is timed at the peer, the peer runs the image too, with its own API server and the normal CPU priority. Two replicas share one address through a load balancer, and `CPU` is that of the first.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
     ],
@@ -88,6 +93,7 @@ const results: SingleSection = {
 
 /** The chart's memory limit. During a takeover, two Gslbs hold the same hosts; 4,000 hosts still fit. */
 const defaultLimit = { MiB: 256, hostsMax: 4_000 };
+const tenant = { apiVersion: "v1", kind: "Namespace", metadata: { name: tenantNamespace } };
 const scrapeIntervalMs = 5_000;
 /** The small Gslb's primary is the peer, so only its local targets follow its health. */
 const smallName = `localtargets-${hostName(0)}`;
@@ -98,7 +104,8 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
   const caseOf = (load: TenantLoad, limitMiB: number): ImageCase => ({
     name: `${load.name}, under ${limitMiB} MiB`,
     async measure(run) {
-      for (let round = 0; round < rounds; round++) await measureLoad(run, load, { limitMiB, afterMs });
+      const measureLoad = load.isTimedAtPeer === true ? measureAtPeer : measureLocally;
+      for (let round = 0; round < rounds; round++) await measureLoad({ ...run, load, limitMiB, afterMs });
     },
   });
   const cases = [
@@ -125,80 +132,129 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
   });
 }
 
-async function measureLoad(
-  { image, record }: CaseRun,
-  load: TenantLoad,
-  { limitMiB, afterMs }: { readonly limitMiB: number; readonly afterMs: number },
-): Promise<void> {
-  await using server = await startMeridianApiserver();
-  const { folder, kubeconfigFile } = server;
-  const kubeconfig = readFileSync(kubeconfigFile, "utf8");
-  const plane = { folder, kubeconfig: () => kubeconfig, kubeconfigFile: async () => kubeconfigFile };
+/** Times the failover in the cluster where it happens. */
+async function measureLocally(run: LoadRun): Promise<void> {
+  await using plane = await startControlPlane();
   await using fleet = new FootprintFleet(plane, 1);
-  const prepared = await fleet.prepare();
-  if (load.isTimedAtPeer !== true) fleet.peer.lowerPriority();
-  if (load.isPolled !== true) await fleet.shareKey();
-  const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
-  await using client = new KubeClient(runtime, connectionFromKubeconfig(runtime, kubeconfig));
-  const metadata = { name: tenantNamespace };
+  const options = await prepare(fleet, run.load);
+  fleet.peer.lowerPriority();
+  const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
   await using peerClient = new KubeClient(runtime, fleet.peerConnection);
-  for (const each of [client, peerClient])
-    await each.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata });
-  const { address } = fleet;
-  const args = [...(prepared.args ?? []), "--rate-limit=off", `--health-check-networks=${checkedAddress}/32`];
-  const { replicas = 1, isTimedAtPeer = false } = load;
-  const ports = indexes(replicas).map((index) => dnsPort + 1 + index);
-  using _balancer = replicas > 1 ? await startLoadBalancer(address, ports) : undefined;
-  const start = (index: number, { folder }: { readonly folder: string }): Promise<Container> => {
-    const ownArgs = [`--listen=${address}:${ports[index]}`, `--metrics-address=${address}:${8080 + index}`];
-    const options =
-      replicas === 1
-        ? { ...prepared, args }
-        : {
-            ...prepared,
-            args: [...args.filter((arg) => !arg.startsWith("--listen=")), ...ownArgs],
-            env: { ...prepared.env, MERIDIAN_LEADER_ELECTION: "true", POD_NAME: `replica-${index}` },
-          };
-    return startContainer(image, withLimitAndSnapshot(options, limitMiB, folder));
-  };
+  await peerClient.create(types.namespace, tenant);
   await using volume = await memoryVolume();
-  await using operator = await start(0, volume);
-  await using secondVolume = replicas === 2 ? await memoryVolume() : undefined;
-  await using _second = secondVolume && (await start(1, secondVolume));
-  const timed = isTimedAtPeer
-    ? { address: fleet.peerAddress, name: hostName(0) }
-    : { address, name: smallName };
-  await using timer = new FailoverTimer({ folder, kubeconfig, timed, pid: operator.pid });
-  const cluster = { client, peerClient, address, timer, scrape: () => fleet.scrape() };
+  await using operator = await startOperator(run, options, volume);
+  const timed = { address: fleet.address, name: smallName };
+  await using timer = new FailoverTimer({
+    folder: plane.folder,
+    kubeconfig: plane.kubeconfig(),
+    timed,
+    pid: operator.pid,
+  });
   const peerLoss: TenantStep = {
     name: "a peer is lost",
     apply: async () => fleet.peer.halt(),
     answer: { name: hostName(0), target: targetOf(ownTag) },
   };
+  const { steps, followsPeers } = run.load;
   try {
-    await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
-    if (isTimedAtPeer) {
-      // With the primary down, the peer's answer follows the health in this cluster.
-      await fleet.peer.call("setReady", 0, false);
-      await untilAnswered(timed, { name: timed.name, target: targetOf(ownTag) }, 100);
-      for (const index of indexes(replicas))
-        await until(
-          `replica ${index} is ready`,
-          async () => (await fetch(`http://${address}:${8080 + index}/readyz`)).ok,
-        );
-    }
-    await timer.warmUp();
-    for (const step of load.followsPeers ? [...load.steps, peerLoss] : load.steps)
-      record(step.name, await measureStep(cluster, step, afterMs));
+    await untilAnswered(fleet, { name: hostName(0), target: targetOf(peerTag) }, 100);
+    await measureSteps(
+      run,
+      { cluster: fleet, peerClient, timer },
+      followsPeers ? [...steps, peerLoss] : steps,
+    );
   } catch (error) {
     throw await containerFailure(operator, error);
   }
 }
 
-async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number): Promise<Sample["values"]> {
+/** The peer's speed counts here, so it runs the image too, and does not share a thread with its API server. */
+async function measureAtPeer(run: LoadRun): Promise<void> {
+  const { replicas = 1, steps } = run.load;
+  const network = freeNetwork();
+  await using plane = await startControlPlane();
+  await using peerPlane = await startControlPlane();
+  await using cluster = new ImageCluster(plane, { tag: ownTag, network, gslbs: 1 });
+  await using peer = new ImageCluster(peerPlane, { tag: peerTag, network, gslbs: 1 });
+  await using peerVolume = await memoryVolume();
+  await using _peerOperator = await startOperator(run, await prepare(peer, run.load), peerVolume);
+  const { address } = cluster;
+  const options = await prepare(cluster, run.load);
+  const ports = indexes(replicas).map((index) => dnsPort + 1 + index);
+  const replica = (index: number): ContainerOptions => ({
+    ...options,
+    args: [
+      ...(options.args ?? []).filter((arg) => !arg.startsWith("--listen=")),
+      `--listen=${address}:${ports[index]}`,
+      `--metrics-address=${address}:${8080 + index}`,
+    ],
+    env: { ...options.env, MERIDIAN_LEADER_ELECTION: "true", POD_NAME: `replica-${index}` },
+  });
+  await using volume = await memoryVolume();
+  await using operator = await startOperator(run, replicas === 1 ? options : replica(0), volume);
+  await using secondVolume = replicas === 2 ? await memoryVolume() : undefined;
+  await using _second = secondVolume && (await startOperator(run, replica(1), secondVolume));
+  await using timer = new FailoverTimer({
+    folder: plane.folder,
+    kubeconfig: plane.kubeconfig(),
+    timed: { address: peer.address, name: hostName(0) },
+    pid: operator.pid,
+    loadBalancer: replicas === 1 ? undefined : { address, ports },
+  });
+  try {
+    await untilAnswered(cluster, { name: hostName(0), target: targetOf(peerTag) }, 100);
+    // With the primary down, the peer's answer follows the health in this cluster.
+    await setReady(peer.client, { namespace: namespaceName, name: appName(0) }, false);
+    await untilAnswered(peer, { name: hostName(0), target: targetOf(ownTag) }, 100);
+    for (const index of indexes(replicas))
+      await until(
+        `replica ${index} is ready`,
+        async () => (await fetch(`http://${address}:${8080 + index}/readyz`)).ok,
+      );
+    await measureSteps(run, { cluster, peerClient: peer.client, timer }, steps);
+  } catch (error) {
+    throw await containerFailure(operator, error);
+  }
+}
+
+async function startControlPlane(): Promise<ControlPlane & AsyncDisposable> {
+  const server = await startMeridianApiserver();
+  const kubeconfig = readFileSync(server.kubeconfigFile, "utf8");
+  return { ...server, kubeconfig: () => kubeconfig, kubeconfigFile: async () => server.kubeconfigFile };
+}
+
+async function prepare(cluster: ImageCluster, load: TenantLoad): Promise<ContainerOptions> {
+  const { args = [], ...options } = await cluster.prepare();
+  if (load.isPolled !== true) await cluster.shareKey();
+  await cluster.client.create(types.namespace, tenant);
+  return { ...options, args: [...args, "--rate-limit=off", `--health-check-networks=${checkedAddress}/32`] };
+}
+
+function startOperator(
+  { image, limitMiB }: LoadRun,
+  options: ContainerOptions,
+  volume: { readonly folder: string },
+): Promise<Container> {
+  return startContainer(image, withLimitAndSnapshot(options, limitMiB, volume.folder));
+}
+
+async function measureSteps(
+  { record, afterMs }: LoadRun,
+  fleet: Fleet,
+  steps: readonly TenantStep[],
+): Promise<void> {
+  await fleet.timer.warmUp();
+  for (const step of steps) record(step.name, await measureStep(fleet, step, afterMs));
+}
+
+async function measureStep(
+  { cluster, peerClient, timer }: Fleet,
+  step: TenantStep,
+  afterMs: number,
+): Promise<Sample["values"]> {
   const stop = new AbortController();
   const serve = async (): Promise<number> => {
-    await step.apply(step.isAtPeer ? cluster.peerClient : cluster.client);
+    await step.apply(step.isAtPeer ? peerClient : cluster.client);
     const startMs = machineMs();
     await untilAnswered(cluster, step.answer, 20);
     const servedMs = machineMs() - startMs;
@@ -207,7 +263,7 @@ async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number):
   };
   const [servedMs, failovers] = await Promise.all([
     serve().finally(() => stop.abort()),
-    cluster.timer.run(stop.signal),
+    timer.run(stop.signal),
     keepScraping(cluster, stop.signal),
   ]);
   const { n, p50, p99, max } = summary(failovers.map(({ ms }) => ms));
@@ -215,9 +271,9 @@ async function measureStep(cluster: Cluster, step: TenantStep, afterMs: number):
   return { failovers: n, medianMs: p50, p99Ms: p99, maxMs: max, maxCpuMs, servedMs: Math.round(servedMs) };
 }
 
-async function keepScraping({ scrape }: Cluster, signal: AbortSignal): Promise<void> {
+async function keepScraping(cluster: ImageCluster, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    await scrape();
+    await cluster.scrape();
     await sleep(scrapeIntervalMs, undefined, { signal }).catch(() => {});
   }
 }

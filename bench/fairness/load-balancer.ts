@@ -5,8 +5,8 @@ import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { dnsPort } from "../gslb/fleet-addresses.ts";
 
-/** Like a Service, sends each UDP flow and TCP connection to a random replica. The replicas listen on `ports` of the same address. */
-export async function startLoadBalancer(address: string, ports: readonly number[]): Promise<Disposable> {
+/** Like a Service, sends each UDP flow and TCP connection to a random replica, until the thread ends. The replicas listen on `ports` of the same address. */
+export async function startLoadBalancer(address: string, ports: readonly number[]): Promise<void> {
   const anyPort = (): number => ports[randomInt(ports.length)]!;
   const tcp = createServer({ noDelay: true }, (client) =>
     pipeline(client, connect({ host: address, port: anyPort(), noDelay: true }), client, () => {}),
@@ -35,11 +35,4 @@ export async function startLoadBalancer(address: string, ports: readonly number[
     once(tcp.listen(dnsPort, address), "listening"),
     once(udp.bind(dnsPort, address), "listening"),
   ]);
-  return {
-    [Symbol.dispose]() {
-      for (const clientPort of flows.keys()) endFlow(clientPort);
-      udp.close();
-      tcp.close();
-    },
-  };
 }

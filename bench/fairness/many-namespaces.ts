@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KubeClient } from "@meridian/controller";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
-import { ownTag } from "../footprint/footprint-fleet.ts";
+import { ownTag } from "../footprint/image-cluster.ts";
 import { benchZone, targetOf } from "../gslb/fleet-addresses.ts";
 import { createGslb, createRecords, loadOf, repeated } from "./load-steps.ts";
 import { create, indexes, tenantNamespace, type TenantLoad } from "./tenant-loads.ts";

@@ -3,7 +3,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { forEachParallel } from "@meridian/runtime";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
 import { benchZone, targetOf } from "../gslb/fleet-addresses.ts";
-import { ownTag, peerTag } from "../footprint/footprint-fleet.ts";
+import { ownTag, peerTag } from "../footprint/image-cluster.ts";
 
 export const tenantNamespace = "tenant";
 

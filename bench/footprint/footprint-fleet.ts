@@ -1,67 +1,22 @@
-import { chmod } from "node:fs/promises";
-import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
-import { customResourceDefinitions, dnsEndpointType, dnsKeysLabel } from "@meridian/gslb";
-import { customResourceDefinitionType, type Service } from "@meridian/kube";
-import { forEachParallel, silentLogger } from "@meridian/runtime";
-import { nodeRuntime } from "@meridian/runtime/node";
 import type { ContainerOptions } from "../../test/support/container.ts";
-import { eventually } from "../../test/support/eventually.ts";
-import type { RealControlPlane } from "../../test/support/real-control-plane.ts";
-import {
-  gslb,
-  ingress,
-  namespaceName,
-  service,
-  slice,
-  types,
-  type GslbObject,
-} from "../../test/simulation/fleet/application.ts";
 import { ClusterProcess } from "../gslb/cluster-process.ts";
-import {
-  benchToken,
-  appName,
-  benchParentZone,
-  benchZone,
-  dnsPort,
-  fleetKeyText,
-  freeNetwork,
-  hostName,
-  endpointsOf,
-  targetOf,
-} from "../gslb/fleet-addresses.ts";
+import { benchToken, endpointsOf, freeNetwork } from "../gslb/fleet-addresses.ts";
+import { ImageCluster, ownTag, peerTag, type ControlPlane } from "./image-cluster.ts";
 
-/** The peer is the primary of every host. */
-export const peerTag = "c1";
-export const ownTag = "c2";
-const operatorNamespace = "k8gb";
-const writeConcurrency = 8;
-
-type ControlPlane = Pick<RealControlPlane, "folder" | "kubeconfig" | "kubeconfigFile">;
-
-/** The measured operator's environment: its control plane with the Gslbs, and one peer cluster. */
-export class FootprintFleet implements AsyncDisposable {
-  readonly #network = freeNetwork();
-  /** The operator's listen address. */
-  readonly address: string = endpointsOf(this.#network, ownTag).dns.address;
-  readonly peerAddress: string = endpointsOf(this.#network, peerTag).dns.address;
-  readonly gslbs: number;
+/** The measured cluster, with a peer that runs its operator and API server in one process. */
+export class FootprintFleet extends ImageCluster {
   readonly peer: ClusterProcess = new ClusterProcess(peerTag, "meridian-cluster");
-  readonly #plane: ControlPlane;
-  readonly #client: KubeClient;
+  readonly #network: string;
 
   constructor(plane: ControlPlane, gslbs: number) {
-    const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
-    this.#client = new KubeClient(runtime, connectionFromKubeconfig(runtime, plane.kubeconfig()));
-    this.#plane = plane;
-    this.gslbs = gslbs;
+    const network = freeNetwork();
+    super(plane, { tag: ownTag, network, gslbs });
+    this.#network = network;
   }
 
-  /** Creates the objects and starts the peer. Returns the operator's container options. */
-  async prepare(): Promise<ContainerOptions> {
-    const { address, gslbs } = this;
-    const [client, network, tags] = [this.#client, this.#network, [peerTag, ownTag]];
-    for (const definition of customResourceDefinitions)
-      await client.create(customResourceDefinitionType, definition);
+  /** Also starts the peer. */
+  override async prepare(): Promise<ContainerOptions> {
+    const [gslbs, network, tags] = [this.gslbs, this.#network, [peerTag, ownTag]];
     await this.peer.call("prepare", {
       tag: peerTag,
       tags,
@@ -71,35 +26,7 @@ export class FootprintFleet implements AsyncDisposable {
       periodSeconds: 30,
     });
     await this.peer.call("start");
-    for (const name of [namespaceName, operatorNamespace])
-      await client.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
-    await eventually("the CRDs are served", () => client.list(types.gslb));
-    await forEachParallel(Array(gslbs).keys(), writeConcurrency, async (index) => {
-      const name = appName(index);
-      await Promise.all([
-        client.create(types.service, headlessService(name)),
-        client.create(types.slice, slice(name, true)),
-        client.create(types.ingress, ingress(name, hostName(index))),
-        client.create(types.gslb, gslb(name, { type: "failover", primaryGeoTag: peerTag, dnsTtlSeconds: 5 })),
-      ]);
-    });
-    const kubeconfig = await this.#plane.kubeconfigFile();
-    await chmod(kubeconfig, 0o644);
-    return {
-      args: ["operator", "--kubeconfig=/kubeconfig", `--listen=${address}:${dnsPort}`],
-      mounts: [{ source: kubeconfig, destination: "/kubeconfig" }],
-      env: {
-        CLUSTER_GEO_TAG: ownTag,
-        EXT_GSLB_CLUSTERS_GEO_TAGS: peerTag,
-        DNS_ZONES: `${benchParentZone}:${benchZone}:30`,
-        CLUSTER_EXPOSED_IPS: targetOf(ownTag),
-        MERIDIAN_DNS_ADDRESSES: address,
-        MERIDIAN_PEERS: `${peerTag}=${this.peerAddress}:${dnsPort}`,
-        MERIDIAN_SHUTDOWN_DELAY_SECONDS: "0",
-        METRICS_ADDRESS: `${address}:8080`,
-        POD_NAMESPACE: operatorNamespace,
-      },
-    };
+    return super.prepare();
   }
 
   get peerConnection(): { readonly origin: string; readonly token: string } {
@@ -107,41 +34,12 @@ export class FootprintFleet implements AsyncDisposable {
     return { origin: `http://${address}:${port}`, token: benchToken };
   }
 
-  /** Gives the operator the peer's TSIG key, so that one zone transfer replaces the queries for each host. */
-  async shareKey(): Promise<void> {
-    const metadata = { namespace: operatorNamespace, name: "peers", labels: { [dnsKeysLabel]: "tsig" } };
-    const secret = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "peers.key": fleetKeyText } };
-    await this.#client.create(types.secret, secret);
-  }
-
-  async hasAllStatuses(): Promise<boolean> {
-    const { items } = await this.#client.list<GslbObject>(types.gslb);
-    return items.every(({ status }) => status !== undefined);
-  }
-
-  /** Changes with every write to a Gslb or a DNSEndpoint. */
-  async resourceVersions(): Promise<string> {
-    const lists = await Promise.all([this.#client.list(types.gslb), this.#client.list(dnsEndpointType)]);
-    return lists.flatMap(({ items }) => items.map(({ metadata }) => metadata.resourceVersion)).join();
-  }
-
-  /** Scrapes the operator's metrics, as Prometheus would. */
-  async scrape(): Promise<string> {
-    return (await fetch(`http://${this.address}:8080/metrics`)).text();
-  }
-
   async peerQueries(): Promise<number> {
     return (await this.peer.call("counts")).dnsMessages;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  override async [Symbol.asyncDispose](): Promise<void> {
     await this.peer.kill();
-    await this.#client[Symbol.asyncDispose]();
+    await super[Symbol.asyncDispose]();
   }
-}
-
-/** kube-apiserver takes minutes to allocate addresses for 10,000 Services, even if they are given. */
-function headlessService(name: string): Service {
-  const { spec, ...rest } = service(name);
-  return { ...rest, spec: { ...spec, clusterIP: "None" } };
 }

@@ -6,7 +6,8 @@ import { AnswerProbe } from "../gslb/answer-probe.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import { dnsPort, targetOf } from "../gslb/fleet-addresses.ts";
 import type { Figure } from "../report/sample.ts";
-import { peerTag, type FootprintFleet } from "./footprint-fleet.ts";
+import type { FootprintFleet } from "./footprint-fleet.ts";
+import { peerTag } from "./image-cluster.ts";
 
 export const startFigures: readonly Figure[] = [
   { key: "answerMs", title: "first correct answer, ms", digits: 0, compared: true },

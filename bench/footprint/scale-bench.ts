@@ -6,7 +6,7 @@ import { startRealControlPlane } from "../../test/support/real-control-plane.ts"
 import { machineMs } from "../gslb/cluster-protocol.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
 import type { SingleSection } from "../report/single-section.ts";
-import { FootprintFleet, ownTag, peerTag } from "./footprint-fleet.ts";
+import { FootprintFleet } from "./footprint-fleet.ts";
 import {
   casesBySize,
   memoryVolume,
@@ -14,6 +14,7 @@ import {
   withLimitAndSnapshot,
   type SizeRun,
 } from "./image-bench.ts";
+import { ownTag, peerTag } from "./image-cluster.ts";
 import {
   containerFailure,
   firstAnswer,
