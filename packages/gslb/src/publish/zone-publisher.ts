@@ -450,7 +450,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       if (invalidOwners.has(owner)) changes.delete(owner);
       // If the problem names none of the owner's types, clear the owner, so that it does not keep stale records.
       else changes.set(owner, kept.length < sets.length ? kept : []);
-      const claims = this.#index.claimsAt(owner);
+      const claims = this.#index.claimsAt(owner).filter(({ invalidity }) => invalidity === undefined);
       const key = (claims.find((claim) => claim.type === type) ?? claims[0])?.key;
       // An invalid name is rejected a second time, without a type.
       if (key !== undefined && sets.length > 0)
