@@ -66,7 +66,9 @@ export class KubeClient implements AsyncDisposable {
   /** The default namespace. */
   readonly namespace: string;
   readonly #clock: Runtime["clock"];
-  readonly #parser: SlicedJsonParser;
+  readonly #responseParser: SlicedJsonParser;
+  /** Has priority, because all later events of a watch wait for it. */
+  readonly #eventParser: SlicedJsonParser;
   readonly #transport: Transport;
   readonly #connections: ApiConnections;
   readonly #credentials: CredentialSource | undefined;
@@ -78,7 +80,8 @@ export class KubeClient implements AsyncDisposable {
     this.origin = origin;
     this.namespace = options.namespace ?? "default";
     this.#clock = runtime.clock;
-    this.#parser = new SlicedJsonParser(runtime.clock);
+    this.#responseParser = new SlicedJsonParser(runtime.clock);
+    this.#eventParser = new SlicedJsonParser(runtime.clock, { hasPriority: true });
     this.#transport = transport;
     this.#connections = connections;
     this.#credentials = options.credentials;
@@ -156,7 +159,7 @@ export class KubeClient implements AsyncDisposable {
     const source = await this.#openWatch(type, options);
     const watch = withMapLimit(openRawWatch(source, type), options.mapLimit);
     return options.decodeAhead === true && source.format === undefined
-      ? decodeAhead(watch, this.#parser, options.signal)
+      ? decodeAhead(watch, this.#eventParser, options.signal)
       : watch;
   }
 
@@ -339,7 +342,7 @@ export class KubeClient implements AsyncDisposable {
     const isLargeWrite = text.length > largeObjectBytes && exchange.body !== undefined;
     let response: unknown;
     try {
-      response = isLargeWrite ? await this.#parser.parse(Buffer.from(text.trim())) : JSON.parse(text);
+      response = isLargeWrite ? await this.#responseParser.parse(Buffer.from(text.trim())) : JSON.parse(text);
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }

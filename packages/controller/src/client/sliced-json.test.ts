@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { SlicedJsonParser } from "./sliced-json.ts";
 
-const parser = new SlicedJsonParser({ sleep: async () => {} });
+const parser = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => {} });
 const seeded = { seed: 1, numRuns: 1_500 };
 const texts = fc
   .tuple(fc.jsonValue({ depthSize: "large", stringUnit: "binary" }), fc.constantFrom(0, 1))
@@ -54,7 +54,7 @@ test("an object with thousands of keys is merged in several steps", async () => 
   const entries = Array.from({ length: 20_000 }, (_, at) => [`host-${at}`, at]);
   const text = JSON.stringify(Object.fromEntries(entries));
   let pauses = 0;
-  const counting = new SlicedJsonParser({ sleep: async () => void pauses++ });
+  const counting = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => void pauses++ });
   assert.equal(JSON.stringify(await counting.parse(Buffer.from(text))), text);
   assert.ok(pauses >= 10, `${pauses} pauses`);
 });
@@ -74,10 +74,28 @@ test("the result is frozen at every level only on request", async () => {
 
 test("other work runs between the parts, and documents are parsed one at a time", async () => {
   let pauses = 0;
-  const counting = new SlicedJsonParser({ sleep: async () => void pauses++ });
+  const counting = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => void pauses++ });
   const bytes = Buffer.from(JSON.stringify({ items: Array(100).fill("12345678") }));
   const pausesAtEnd = await Promise.all(
     [1, 2].map(() => counting.parse(bytes, { partBytes: 110 }).then(() => pauses)),
   );
   assert.deepEqual(pausesAtEnd, [13, 26]);
+});
+
+test("with priority, it parses for 10 ms between pauses, and can still be aborted", async () => {
+  let [nowMs, pauses] = [0, 0];
+  const clock = {
+    monotonicMs: () => (nowMs += 2),
+    sleep: () => assert.fail("waited for other work"),
+    yieldWithPriority: async () => void pauses++,
+  };
+  const prioritized = new SlicedJsonParser(clock, { hasPriority: true });
+  const value = { items: Array(100).fill("12345678") };
+  const bytes = Buffer.from(JSON.stringify(value));
+  assert.deepEqual(await prioritized.parse(bytes, { partBytes: 110 }), value);
+  assert.equal(pauses, 4);
+  await assert.rejects(
+    prioritized.parse(bytes, { signal: AbortSignal.abort(new Error("stopped")) }),
+    /stopped/,
+  );
 });

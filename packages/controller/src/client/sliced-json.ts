@@ -21,16 +21,22 @@ interface Part {
 
 /** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
 const depthMax = 7;
+const prioritySliceMs = 10;
 const keysPerStep = 2_000;
 const comma = 0x2c;
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];
 
+type ParserClock = Pick<Clock, "sleep" | "monotonicMs" | "yieldWithPriority">;
+
 /** Parses large JSON documents, and lets other work run between their parts. */
 export class SlicedJsonParser {
-  readonly #clock: Pick<Clock, "sleep">;
+  readonly #clock: ParserClock;
+  readonly #hasPriority: boolean;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(clock: Pick<Clock, "sleep">) {
+  /** With `hasPriority`, it goes before most other work that has yielded, if the clock supports that. */
+  constructor(clock: ParserClock, { hasPriority = false }: { readonly hasPriority?: boolean } = {}) {
+    this.#hasPriority = hasPriority && clock.yieldWithPriority !== undefined;
     this.#clock = clock;
   }
 
@@ -42,14 +48,24 @@ export class SlicedJsonParser {
   parse(bytes: Buffer, options: SlicedJsonOptions = {}): Promise<unknown> {
     const result = this.#last.then(async () => {
       const steps = parseInSteps(bytes, options);
-      for (let step = steps.next(); ; step = steps.next()) {
-        await this.#clock.sleep(0, options.signal);
+      for (let step = steps.next(); ; step = this.#runSlice(steps)) {
+        await (this.#hasPriority ? this.#clock.yieldWithPriority!() : this.#clock.sleep(0, options.signal));
+        options.signal?.throwIfAborted();
         if (step.done === true) return step.value;
       }
     });
     // Not `result`, which would keep the document in memory.
     this.#last = result.then(ignore, ignore);
     return result;
+  }
+
+  #runSlice(steps: Steps<unknown>): IteratorResult<void, unknown> {
+    if (!this.#hasPriority) return steps.next();
+    const endMs = this.#clock.monotonicMs() + prioritySliceMs;
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true || this.#clock.monotonicMs() >= endMs) return step;
+    }
   }
 }
 
