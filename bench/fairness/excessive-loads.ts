@@ -1,7 +1,8 @@
 import type { KubeClient } from "@meridian/controller";
+import type { ResourceType } from "@meridian/kube";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
 import { backend, createGslb, createRecords, loadOf, repeated } from "./load-steps.ts";
-import { create, hostOf, indexes, setReady, type TenantLoad } from "./tenant-loads.ts";
+import { create, hostOf, indexes, setReady, tenantNamespace, type TenantLoad } from "./tenant-loads.ts";
 
 /**
  * Objects that the operator refuses, and objects that are costly for their size.
@@ -73,7 +74,41 @@ export function excessiveLoads(scale: number): readonly TenantLoad[] {
       )(client);
     },
   });
-  return [refused, costly, complex];
+  return [refused, costly, complex, editedObjects(scale)];
+}
+
+/** These edits arrive in the same watches as the failovers, while a large Gslb keeps the operator busy. */
+function editedObjects(scale: number): TenantLoad {
+  const large = indexes(4).map((index) => `large-${index}`);
+  const medium = indexes(20).map((index) => `medium-${index}`);
+  const editAll = (type: ResourceType, names: readonly string[]) =>
+    repeated((names.length * scale) / 100, async (client, index) => {
+      const place = { namespace: tenantNamespace, name: names[index % names.length]! };
+      await client.patch(type, place, {
+        type: "merge",
+        body: { metadata: { labels: { edit: `${index}` } } },
+      });
+      await setReady(client, backend, index % 4 < 2);
+    });
+  const rules = (count: number): readonly object[] =>
+    indexes(count).map((index) => ({ host: hostOf(index), http: { paths: [pathTo(backend.name, 80)] } }));
+  return loadOf("Edits of large objects", {
+    "the objects are created": async (client) => {
+      await create(client, types.service, service(backend.name));
+      await create(client, types.slice, slice(backend.name, true));
+      await createRules(client, "busy", rules(2 * scale));
+      const ports = indexes(5 * scale).map((index) => ({ name: `p${index}`, port: index + 1 }));
+      for (const name of large) {
+        await create(client, types.ingress, { ...ingress(name, ""), spec: { rules: rules(5 * scale) } });
+        await create(client, types.service, { ...service(name), spec: { ports } });
+      }
+      for (const name of medium)
+        await create(client, types.ingress, { ...ingress(name, ""), spec: { rules: rules(1.5 * scale) } });
+    },
+    "large Ingresses keep changing": editAll(types.ingress, large),
+    "medium Ingresses keep changing": editAll(types.ingress, medium),
+    "large Services keep changing": editAll(types.service, large),
+  });
 }
 
 async function createRules(client: KubeClient, name: string, rules: readonly object[]): Promise<void> {

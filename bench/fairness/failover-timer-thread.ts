@@ -1,8 +1,10 @@
+import { EventEmitter, once } from "node:events";
 import { readFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
+import { objectKey, type ResourceType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ingress, namespaceName, service, types } from "../../test/simulation/fleet/application.ts";
@@ -30,11 +32,13 @@ const causes: readonly ((isReady: boolean) => Promise<unknown>)[] = [
   },
 ];
 
+const arrivals = new EventEmitter<{ event: [atMs: number] }>();
 let isStopped = false;
 
 // On Linux this affects only the calling thread. It needs root, as the containers do.
 setPriority(constants.priority.PRIORITY_HIGH);
 if (loadBalancer !== undefined) await startLoadBalancer(loadBalancer.address, loadBalancer.ports);
+for (const type of [types.slice, types.service, types.ingress]) await watchSmallObject(type);
 parentPort!.on("message", (command: "start" | "stop") => {
   isStopped = command === "stop";
   if (!isStopped) void timeFailovers().then((failovers) => parentPort!.postMessage(failovers));
@@ -44,13 +48,27 @@ async function timeFailovers(): Promise<readonly Failover[]> {
   const failovers: Failover[] = [];
   for (let round = 0; !isStopped; round++)
     for (const isReady of [false, true]) {
-      await causes[round % causes.length]!(isReady);
+      const arrival = once(arrivals, "event", { signal: AbortSignal.timeout(120_000) });
+      const write = causes[round % causes.length]!(isReady);
+      await Promise.race([write, arrival]);
       const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs()];
       await untilAnswered(timed, { name: timed.name, target: isReady ? targetOf(ownTag) : undefined }, 2);
-      failovers.push({ ms: machineMs() - startMs, cpuMs: mainThreadCpuMs() - startCpuMs });
+      const [endMs, cpuMs] = [machineMs(), mainThreadCpuMs() - startCpuMs];
+      const [arrivedMs] = (await arrival) as [number];
+      await write;
+      failovers.push({ ms: endMs - startMs, afterEventMs: Math.max(0, endMs - arrivedMs), cpuMs });
       await sleep(10);
     }
   return failovers;
+}
+
+/** Watches all namespaces as the operator does, but decodes nothing. That shows how late the API server delivers an event. */
+async function watchSmallObject(type: ResourceType): Promise<void> {
+  const { resourceVersion } = await client.listRaw(type, {}, () => {});
+  const watch = await client.watchRaw(type, { resourceVersion, secondConnection: type === types.slice });
+  void watch.read((event) => {
+    if ("reading" in event && event.reading.key === objectKey(small)) arrivals.emit("event", machineMs());
+  });
 }
 
 function mainThreadCpuMs(): number {
