@@ -19,6 +19,7 @@ const integrationSuffix = /\.(?:process|slow)\.test\.ts$/;
 export const startFirst: readonly string[] = [
   "test/conformance",
   "packages/gslb",
+  "packages/meridian",
   "packages/dns",
   "test/conformance/controller/our-server.process.test.ts",
   "packages/meridian/src/playground/commands/up.process.test.ts",
