@@ -1,7 +1,7 @@
 import type { Clock } from "@meridian/runtime";
 import type { Steps } from "@meridian/runtime/internal";
 import { freezeTree } from "../informer/raw-object.ts";
-import { largeObjectBytes } from "../large-objects.ts";
+import { largeObjectBytes, prioritySliceMs } from "../large-objects.ts";
 import { isWhiteSpace, skipToValue, skipValue, unsure } from "./json-scan.ts";
 
 export interface SlicedJsonOptions {
@@ -21,7 +21,6 @@ interface Part {
 
 /** Each level scans its bytes again. The long lists of a Kubernetes object are not nested deeper. */
 const depthMax = 7;
-const prioritySliceMs = 10;
 const keysPerStep = 2_000;
 const comma = 0x2c;
 const [openBrace, closeBrace, openBracket, closeBracket] = [0x7b, 0x7d, 0x5b, 0x5d];

@@ -103,90 +103,35 @@ for (const fails of [false, true])
     assert.deepEqual(merged, ["down up"]);
   });
 
-/** A synced listener whose pauses end only in `finish`. */
-async function pausedListener(decoder: SlicedDecoder | undefined) {
-  const arena = new SlabArena<object>((value) => value);
-  const delivered: string[] = [];
-  const timers: (() => void)[] = [];
-  const after = (_ms: number, callback: () => void) => {
-    timers.push(callback);
-    return () => {};
-  };
-  const listener = new HandlerListener(
-    { onKey: ({ key }) => void delivered.push(key), onUpdate() {} },
-    {
-      clock: { monotonicMs: () => 0, after },
-      objects: arena,
-      decoder,
-      stopped: false,
-      onError: assert.ifError,
-      onRemove() {},
-    },
-  );
-  listener.present([]);
-  await listener.synced;
-  const send = async (...keys: string[]) => {
+// The order matters across namespaces too: a name that moves must reach its new object before it leaves the old one.
+for (const [backlog, length] of [
+  ["small objects", 1],
+  ["a large object", 100_000],
+] as const)
+  test(`events behind ${backlog} keep their order, and do not wait for other work that has yielded`, async (t) => {
+    const arena = new SlabArena<object>((value) => value);
+    const delivered: string[] = [];
+    const yieldWithPriority = t.mock.fn(async () => {});
+    const clock = { monotonicMs: () => 12 * delivered.length, after: () => () => {}, yieldWithPriority };
+    const listener = new HandlerListener(
+      { onKey: ({ key }) => void delivered.push(key), onUpdate() {} },
+      {
+        clock,
+        objects: arena,
+        decoder: new SlicedDecoder(),
+        stopped: false,
+        onError: assert.ifError,
+        onRemove() {},
+      },
+    );
+    listener.present([]);
+    await listener.synced;
+    const keys = ["a/new", "a/other", "b/old"];
     for (const key of keys) {
-      const data = "x".repeat(key.includes("large") ? 300_000 : 1);
-      listener.change([
-        { key, before: undefined, after: arena.put(readingOf({ metadata: { name: key }, data }), key) },
-      ]);
-      await new Promise(setImmediate);
+      const object = { metadata: { name: key }, items: Array(key === "a/new" ? length : 1).fill("item") };
+      listener.change([{ key, before: undefined, after: arena.put(readingOf(object), key) }]);
     }
-  };
-  const finish = async () => {
-    while (timers.length > 0) {
-      timers.shift()!();
-      await new Promise(setImmediate);
-    }
-  };
-  return { listener, delivered, send, finish };
-}
-
-const mixedKeys = ["a/large", "a/small", "b/small", "c/first", "c/large", "c/small", "b/other"];
-
-test("other namespaces overtake a large object that is being decoded, and each keeps its order", async () => {
-  const { delivered, send, finish } = await pausedListener(new SlicedDecoder());
-  await send(...mixedKeys);
-  assert.deepEqual(delivered.splice(0), ["b/small", "c/first", "b/other"]);
-  await finish();
-  assert.deepEqual(delivered, ["a/large", "a/small", "c/large", "c/small"]);
-});
-
-test("without a decoder, nothing overtakes a large object", async () => {
-  const { delivered, send, finish } = await pausedListener(undefined);
-  await send(...mixedKeys);
-  await finish();
-  assert.deepEqual(delivered, mixedKeys);
-});
-
-test("a listener that stops during a large object delivers nothing until it resumes", async () => {
-  const { listener, delivered, send, finish } = await pausedListener(new SlicedDecoder());
-  await send("a/large");
-  const stopped = listener.stop();
-  await send("b/small");
-  await Promise.all([finish(), stopped]);
-  assert.deepEqual(delivered, []);
-  listener.resume();
-  await new Promise(setImmediate);
-  await finish();
-  assert.deepEqual(delivered, ["b/small", "a/large"]);
-});
-
-test("a backlog of small objects does not wait for other work that has yielded", async () => {
-  const arena = new SlabArena<object>((value) => value);
-  const log: string[] = [];
-  const clock = {
-    monotonicMs: () => 12 * log.length,
-    after: () => () => {},
-    yieldWithPriority: async () => void log.push("yield"),
-  };
-  const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
-  const listener = new HandlerListener({ onKey: ({ key }) => void log.push(key) }, options);
-  for (const key of ["a", "b", "c"])
-    listener.change([
-      { key, before: undefined, after: arena.put(readingOf({ metadata: { name: key } }), key) },
-    ]);
-  await new Promise(setImmediate);
-  assert.deepEqual(log, ["a", "b", "yield", "c"]);
-});
+    await new Promise(setImmediate);
+    assert.deepEqual(delivered, keys);
+    assert.ok(yieldWithPriority.mock.callCount() > 0);
+  });

@@ -1,6 +1,5 @@
-import { parseObjectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { largeObjectBytes, yieldToIo } from "../large-objects.ts";
+import { largeObjectBytes, prioritySliceMs, yieldToIo } from "../large-objects.ts";
 import { callsOf, knownAfter, mergeChange, type Call, type Change, type Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -21,7 +20,7 @@ export interface ObjectHolder<T> {
 export interface HandlerListenerOptions<T> {
   readonly clock: Pick<Clock, "after" | "monotonicMs" | "yieldWithPriority">;
   readonly objects: ObjectHolder<T>;
-  /** Decodes large objects in steps, during which other namespaces overtake them. Default: one step, and no overtaking. */
+  /** Default: large objects are decoded in one step. */
   readonly decoder?: SlicedDecoder | undefined;
   readonly stopped: boolean;
   readonly onError: OnHandlerError;
@@ -36,9 +35,6 @@ const sliceMs = 20;
 
 /** Queued after the initial objects. The handler is synced when delivery reaches it. */
 const syncMark = Symbol("synced");
-
-/** The keys to deliver, and the pauses between them. */
-type Schedule = Generator<string | typeof syncMark | Promise<void>, void, void>;
 
 /** A notification that is waiting for a retry. */
 interface Failed<T> {
@@ -66,8 +62,6 @@ export class HandlerListener<T> implements HandlerRegistration {
   readonly #kept: unknown[] = [];
   /** The size of the objects that were memoized since delivery last started or yielded. */
   #memoizedBytes = 0;
-  /** Wakes a paused delivery. */
-  #onChange: () => void = () => {};
   #resolveSynced: () => void = () => {};
   /**
    * Set after a relist, whose changes are in no meaningful order, so other work must not see a part of them. Also set after
@@ -124,7 +118,6 @@ export class HandlerListener<T> implements HandlerRegistration {
         this.#release(pending);
       }
     }
-    this.#onChange();
     this.#drain();
   }
 
@@ -197,10 +190,15 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#initial = [];
     this.#initialAt = 0;
     this.#memoizedBytes = 0;
-    for (const key of this.#schedule()) {
-      if (key instanceof Promise) {
-        await key;
-        continue;
+    const { clock } = this.#options;
+    let yieldAtMs = clock.monotonicMs() + sliceMs;
+    // Map iteration also visits entries added during the loop.
+    for (const key of this.#queue.keys()) {
+      const { before, after, final } = this.#queue.get(key)!;
+      const isOverdue = !this.#mustNotYield && clock.monotonicMs() > yieldAtMs;
+      if (isOverdue || isLarge(before) || isLarge(after)) {
+        await this.#yieldAndDecode([final ?? before, after]);
+        yieldAtMs = clock.monotonicMs() + sliceMs;
       }
       if (this.#stopped || this.#removed) return;
       const pending = this.#queue.get(key)!;
@@ -229,67 +227,23 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#mustNotYield = false;
   }
 
-  *#schedule(): Schedule {
-    const { clock } = this.#options;
-    let yieldAtMs = clock.monotonicMs() + sliceMs;
-    // Map iteration also visits entries added during the loop.
-    for (const [key, pending] of this.#queue) {
-      const isOverdue = !this.#mustNotYield && clock.monotonicMs() > yieldAtMs;
-      const isLargeChange = key !== syncMark && hasLargeObject(pending);
-      if (isLargeChange) yield* this.#pauseAndDecode(key, pending);
-      // Events arrive in every iteration of the event loop. Without priority, the queue would grow while other work runs.
-      else if (isOverdue) yield clock.yieldWithPriority?.() ?? yieldToIo(clock);
-      if (isLargeChange || isOverdue) {
-        this.#memoizedBytes = 0;
-        yieldAtMs = clock.monotonicMs() + sliceMs;
-      }
-      yield key;
-    }
-  }
-
   /** Keeps the objects decoded, because after a garbage collection the handler would decode them again without pauses. */
-  *#pauseAndDecode(key: string, { before, after, final }: Pending<T>): Schedule {
-    const { decoder } = this.#options;
-    const objects = [final ?? before, after];
-    try {
-      this.#kept.push(...objects.map((object) => object?.memoized));
-      for (const object of objects) {
-        if (object === undefined || decoder === undefined || this.#handler.onUpdate === undefined) continue;
-        for (const _ of decoder.decode(object)) yield* this.#pause(key);
-        this.#kept.push(object.memoized);
-      }
-      yield* this.#pause(key);
-    } finally {
-      this.#kept.length = 0;
-    }
-  }
-
-  /** Yields to I/O. A large object takes many such pauses, so other namespaces are delivered during them. */
-  *#pause(largeKey: string): Schedule {
+  async #yieldAndDecode(objects: readonly (RawObject<T> | undefined)[]): Promise<void> {
     const { clock, decoder } = this.#options;
-    let isOver = false;
-    const over = yieldToIo(clock).then(() => void (isOver = true));
-    if (decoder === undefined || !this.#hasSynced) return yield over;
-    do {
-      const changed = new Promise<void>((resolve) => (this.#onChange = resolve));
-      const endMs = clock.monotonicMs() + sliceMs;
-      for (const key of this.#unblockedKeys(largeKey)) {
-        if (!this.#mustNotYield && clock.monotonicMs() > endMs) return yield over;
-        yield key;
+    this.#kept.push(...objects.map((object) => object?.memoized));
+    let yieldAtMs = -Infinity;
+    for (const object of objects) {
+      if (object === undefined || decoder === undefined || this.#handler.onUpdate === undefined) continue;
+      for (const _ of decoder.decode(object)) {
+        if (clock.monotonicMs() < yieldAtMs) continue;
+        await yieldToIo(clock);
+        yieldAtMs = clock.monotonicMs() + prioritySliceMs;
       }
-      yield Promise.race([over, changed]);
-    } while (!isOver);
-  }
-
-  /** The queued keys that have no large object of their own namespace ahead of them. */
-  *#unblockedKeys(largeKey: string): Generator<string> {
-    const blocked = new Set([parseObjectKey(largeKey).namespace]);
-    for (const [key, pending] of this.#queue) {
-      if (key === syncMark) return;
-      const { namespace } = parseObjectKey(key);
-      if (hasLargeObject(pending)) blocked.add(namespace);
-      if (!blocked.has(namespace)) yield key;
+      this.#kept.push(object.memoized);
     }
+    await yieldToIo(clock);
+    this.#kept.length = 0;
+    this.#memoizedBytes = 0;
   }
 
   /** Delivers one initial object. There may be many, so this returns a promise only if the handler does. */
@@ -429,10 +383,6 @@ function decodePast<T>(object: RawObject<T>): T {
 
 function isLarge(object: RawObject<unknown> | undefined): boolean {
   return object !== undefined && object.length > largeObjectBytes;
-}
-
-function hasLargeObject({ before, after }: Pending<unknown>): boolean {
-  return isLarge(before) || isLarge(after);
 }
 
 function initialPending<T>(after: RawObject<T>): Pending<T> {

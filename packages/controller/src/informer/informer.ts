@@ -90,7 +90,7 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   readonly secondConnection?: boolean;
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
-   * before a handler gets those. The cache still changes in order, but a handler may get small objects of other namespaces first.
+   * before a handler gets those. Later events wait meanwhile.
    * Use it if a filter, index or handler decodes every object. A transform then gets a frozen object. Default false.
    */
   readonly decodeAhead?: boolean;
