@@ -29,6 +29,8 @@ export interface Claim extends MergedRecords {
   readonly isOwn: boolean;
   readonly policyText: string | undefined;
   readonly isPeerOnly: boolean;
+  /** Its place among its object's claims at the name, which decides a conflict between them. 0 for planned records. */
+  readonly position: number;
   /** See `expandedBytes`. */
   readonly bytes: number;
   /** Whether it loses a conflict, and `resolve` has returned that problem for reporting. */
@@ -60,6 +62,7 @@ const noLabels = {};
 export function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Steps<Map<string, Claim>> {
   const { key, since, isOwn, policyText, isPeerOnly = false } = object;
   const claims = new Map<string, Claim>();
+  const countByName = new Map<string, number>();
   // Only repeated entries are copied. The others share their targets and labels with the object.
   const merged = new Map<string, { targets: Set<string>; labels: Record<string, string> }>();
   for (const record of object.records) {
@@ -86,9 +89,11 @@ export function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Ste
         isOwn,
         policyText,
         isPeerOnly,
+        position: countByName.get(name) ?? 0,
         bytes,
         isReported: false,
       });
+      if (!isOwn && !isPeerOnly) addCount(countByName, name, 1);
       continue;
     }
     const all = getOrInsert(merged, id, () => ({
@@ -151,13 +156,15 @@ export function withEdits(claims: readonly Claim[], edits: readonly Edit[]): rea
   const any = edits[0]!.before ?? edits[0]!.after!;
   const end = partitionPoint(claims, (each) => byAge(each, any) <= 0);
   // The common case when a Gslb takes over thousands of hosts, which happens in one step.
-  if (edits.length === 1 && edits[0]!.before === undefined) return claims.toSpliced(end, 0, any);
+  if (edits.length === 1 && edits[0]!.before === undefined && (any.isOwn || any.isPeerOnly))
+    return claims.toSpliced(end, 0, any);
   const start = olderThan(claims, any);
   const replaced = new Map(edits.map(({ before, after }) => [before, after]));
   const own = claims
     .slice(start, end)
     .flatMap((claim) => (replaced.has(claim) ? (replaced.get(claim) ?? []) : claim));
   for (const { before, after } of edits) if (before === undefined) own.push(after!);
+  own.sort((a, b) => a.position - b.position);
   const others = start === end ? claims : claims.toSpliced(start, end - start);
   if (own.length === 0) return others;
   const at = olderThan(others, own[0]!);
@@ -191,6 +198,7 @@ function idOf({ name, type }: Pick<Claim, "name" | "type">): string {
 function sameClaim(a: Claim, b: Claim): boolean {
   return (
     a.ttl === b.ttl &&
+    a.position === b.position &&
     a.since === b.since &&
     a.isOwn === b.isOwn &&
     a.isPeerOnly === b.isPeerOnly &&

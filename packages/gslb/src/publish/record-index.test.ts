@@ -462,3 +462,64 @@ test("an older NS record hides the hosts below it only while it is served", () =
     assert.deepEqual(dataOf(recordIndex, "app.sub.x"), isServed ? { A: ["192.0.2.1"] } : {});
   }
 });
+
+test("answers depend on the objects alone, and not on the edits that led to them", () => {
+  const names = ["sub.x", "app.sub.x"];
+  const targets = {
+    A: "192.0.2.9",
+    CNAME: "alias.y",
+    NS: "ns.y",
+    DNAME: "tree.y",
+    TXT: "text",
+    MX: "invalid",
+  };
+  const records = names.flatMap((name) =>
+    Object.entries(targets).map(([recordType, target]) => a(name, [target], { recordType })),
+  );
+  const edit = fc.oneof(
+    fc
+      .tuple(fc.constantFrom("a/old", "b/old", "z/new"), fc.shuffledSubarray(records, { maxLength: 5 }))
+      .map(([key, some]) => object(key, some)),
+    fc.subarray(names).map((hosts) =>
+      object(
+        "d/app",
+        hosts.map((host) => a(host, ["192.0.2.1"])),
+        { isOwn: true },
+      ),
+    ),
+  );
+  fc.assert(
+    fc.property(fc.array(edit, { maxLength: 8 }), (edits) => {
+      const running = new RecordIndex();
+      const served = new Map<string, object>();
+      for (const each of edits) for (const name of running.set(each)) served.set(name, dataOf(running, name));
+      const restarted = indexOf(...new Map(edits.map((each) => [each.key, each])).values());
+      for (const name of names) assert.deepEqual(served.get(name) ?? {}, dataOf(restarted, name));
+    }),
+    { seed: 1, numRuns: 1_000 },
+  );
+});
+
+test("of two conflicting entries in one object, the first is served even if it was added later", () => {
+  const [alias, address] = [a("app.x", ["y"], { recordType: "CNAME" }), a("app.x", ["192.0.2.1"])];
+  const recordIndex = indexOf(object("d/one", [address]), object("d/one", [alias, address]));
+  assert.deepEqual(dataOf(recordIndex, "app.x"), { CNAME: ["y."] });
+});
+
+test("a rejected NS record affects no host while a change to its name is pending", () => {
+  const host = a("app.sub.x", ["y"], { recordType: "CNAME", labels: { [fallbackNameLabel]: "y" } });
+  const at = (key: string, name: string, recordType: string) => object(key, [a(name, ["z"], { recordType })]);
+  for (const others of [
+    [at("z/ns", "app.sub.x", "NS")],
+    [at("a/alias", "sub.x", "CNAME"), at("b/ns", "sub.x", "NS")],
+  ]) {
+    const objects = [object("d/app", [host], { isOwn: true }), ...others];
+    const [served, changed] = [indexOf(...objects), indexOf(...objects)];
+    changed.remove(others[0]!.key);
+    const { sets } = changed.resolve("app.sub.x", "x", { claimsAt: (name) => served.claimsAt(name) });
+    assert.deepEqual(
+      sets.map(({ data }) => data),
+      [["y."]],
+    );
+  }
+});

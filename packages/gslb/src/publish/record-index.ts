@@ -163,7 +163,10 @@ export class RecordIndex {
   } {
     const all = claimsAt?.(name) ?? this.claimsAt(name);
     const active = all.filter((claim) => !this.#isIgnored(claim, all));
-    const { claims, problems } = withoutRefusedAlias(active, this.#covers.get(name));
+    const { claims, problems } = withoutRefusedAlias(
+      active,
+      (cover) => this.#hiddenOwner(cover) !== undefined,
+    );
     const winners = new Map<string, Claim>();
     const coverProblems = new Map<string, string | undefined>();
     for (const claim of claims) {
@@ -254,14 +257,12 @@ export class RecordIndex {
     const before = this.#covers.get(name);
     const claim = this.#names.get(name)?.find(isCover);
     if (claim === undefined) this.#covers.delete(name);
-    else {
-      const { type, labels } = this.claimsAt(name).find(({ invalidity }) => invalidity === undefined)!;
+    else
       this.#covers.set(name, {
         claim,
         hiddenOwner: this.#hiddenOwnerAfter(changedKey, { claim, before }),
-        losesToCname: type === "CNAME" && labels[fallbackNameLabel] === undefined,
+        losesToCname: isAlias(this.claimsAt(name)),
       });
-    }
     const [was, is] = [acceptedClaim(before), acceptedClaim(this.#covers.get(name))];
     return was?.key !== is?.key || was?.since !== is?.since || was?.type !== is?.type;
   }
@@ -294,7 +295,9 @@ export class RecordIndex {
     for (const above of atOrAbove(claim.name)) {
       if (above === origin || !isInZone(above, origin)) return undefined;
       const cover = acceptedClaim(this.#covers.get(above));
-      if (cover !== undefined && byAge(cover, claim) < 0 && (claimsAt?.(above)?.some(isCover) ?? true))
+      if (cover === undefined || byAge(cover, claim) >= 0) continue;
+      const served = claimsAt?.(above);
+      if (served === undefined || (served.some(isCover) && !isAlias(served)))
         return `${claim.name} ${claim.type} is hidden by the ${cover.type} record at ${cover.name} in the older DNSEndpoint ${cover.key}; remove that record, or use another name`;
     }
     return undefined;
@@ -329,7 +332,7 @@ function isListed({ key, isOwn, isReported }: Claim, problems: readonly Endpoint
   return problems.length < trackedConflictsMax || ((isOwn || !isReported) && problems.at(-1)!.key !== key);
 }
 
-/** Ties are broken by type, because the order of an object's claims depends on the edits that a replica has seen. */
+/** Older objects get the name's room first, and an object's claims in the order of their types. */
 function oversizedClaims(claims: Claim[]): ReadonlySet<Claim> {
   const oversized = new Set<Claim>();
   let freeBytes = nameBytesMax;
@@ -351,6 +354,12 @@ function sizeProblem(claim: Claim): string {
   const { name, type } = claim;
   const limitKB = bytesMaxOf(claim) / 1_000;
   return `${name} ${type} cannot be served: the entries of spec.endpoints for this name are too large (over about ${limitKB} kB); use fewer or shorter targets and labels, or fewer record types`;
+}
+
+/** Whether the oldest valid claim at a name is a CNAME, other than a fallback name, so that all later ones are rejected. */
+function isAlias(claims: readonly Claim[]): boolean {
+  const oldest = claims.find(({ invalidity }) => invalidity === undefined);
+  return oldest?.type === "CNAME" && oldest.labels[fallbackNameLabel] === undefined;
 }
 
 /** The cover's claim, unless it is rejected. */
@@ -391,7 +400,7 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
 /** A host with other records cannot become a CNAME. They stay, whichever is older, and the host has no addresses instead. */
 function withoutRefusedAlias(
   claims: readonly Claim[],
-  cover: Cover | undefined,
+  wouldHideHosts: (cover: Claim) => boolean,
 ): {
   claims: readonly Claim[];
   problems: EndpointProblem[];
@@ -399,13 +408,15 @@ function withoutRefusedAlias(
   const host = claims.find(
     ({ labels, invalidity }) => labels[fallbackNameLabel] !== undefined && !invalidity,
   );
+  const oldestCover = host && claims.find(isCover);
+  const areCoversRejected = oldestCover !== undefined && wouldHideHosts(oldestCover);
   const other =
     host &&
     claims.find(
       (claim) =>
         !["A", "AAAA", "CNAME"].includes(claim.type) &&
         invalidityOf(claim) === undefined &&
-        !(isCover(claim) && cover?.hiddenOwner !== undefined),
+        !(isCover(claim) && areCoversRejected),
     );
   if (host === undefined || other === undefined) return { claims, problems: [] };
   const message = `annotation ${fallbackNameAnnotation} is ignored for ${host.name} because a CNAME cannot coexist with the ${other.type} record in DNSEndpoint ${other.key}; remove that record, or use meridian/fallback-addresses`;
