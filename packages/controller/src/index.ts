@@ -69,7 +69,7 @@ export type {
   InformerStatus,
   ObservedInformer,
 } from "./informer/informer.ts";
-export type { CacheFilter } from "./informer/cache-filter.ts";
+export type { CacheFilter, FetchOmittedOptions } from "./informer/cache-filter.ts";
 export { InformerFactory } from "./informer/informer-factory.ts";
 export type { InformerFactoryOptions } from "./informer/informer-factory.ts";
 export { dropManagedFields } from "./informer/managed-fields.ts";

@@ -133,3 +133,20 @@ test("fetchOmitted brings objects back while the watch continues, but not one th
   await clock.outcome(running);
   assert.equal(await informer.fetchOmitted(), false);
 });
+
+test("fetchOmitted with keys requests only those objects, within the informer's selectors", async (t) => {
+  const { truth, clock, client, runtime } = testApi({ types: [configMapType] });
+  for (const name of ["a", "b,c=d", "e", "unselected"]) truth.put(configMap(name, ""));
+  const fieldSelector = "metadata.name!=unselected";
+  const informer = new Informer<ConfigMap>(runtime, { client, type: configMapType, fieldSelector });
+  const stopping = new AbortController();
+  const running = informer.run(stopping.signal);
+  await clock.outcome(informer.synced);
+  for (const key of [...informer.lister.keys()]) informer.evict(key);
+  const lists = t.mock.method(client, "listRaw");
+  const keys = ["demo/a", "demo/b,c=d", "demo/unselected", "other/e"];
+  await clock.outcome(informer.fetchOmitted({ keys }));
+  assert.deepEqual([[...informer.lister.keys()].sort(), lists.mock.callCount()], [keys.slice(0, 2), 4]);
+  stopping.abort(new Error("stopped"));
+  await clock.outcome(running);
+});

@@ -15,3 +15,11 @@ export interface CacheFilter<T> {
   /** Called at the end of a list, which reveals the deletions that the watch has missed. */
   onListed(isDeleted: (key: string) => boolean): void;
 }
+
+/** Selects the objects for `Informer.fetchOmitted`. */
+export interface FetchOmittedOptions {
+  /** Objects for which it returns false are skipped without being decoded. */
+  readonly isWanted?: (key: string) => boolean;
+  /** Requests only these objects, one at a time. Default: lists the whole collection. */
+  readonly keys?: readonly string[] | undefined;
+}

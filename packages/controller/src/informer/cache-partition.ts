@@ -4,7 +4,7 @@ import { ControllerError } from "../controller-error.ts";
 import { compareVersions } from "../reflector/compare-versions.ts";
 import type { Reflector } from "../reflector/reflector.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
-import type { CacheFilter } from "./cache-filter.ts";
+import type { CacheFilter, FetchOmittedOptions } from "./cache-filter.ts";
 import type { Change } from "./delivery.ts";
 import type { RawCache } from "./raw-cache.ts";
 import type { DecodeMethod, RawObject } from "./raw-object.ts";
@@ -92,7 +92,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
   /** Adds the listed objects that are not cached. Those that change meanwhile are left to the watch. */
   async fetchOmitted(
     reflector: Pick<Reflector, "listBesideWatch" | "version">,
-    isWanted: (key: string) => boolean,
+    { isWanted = () => true, keys }: FetchOmittedOptions,
     signal: AbortSignal,
   ): Promise<void> {
     const changed = new Set<string>();
@@ -107,7 +107,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
       if (!isAheadOfWatch && isWanted(key)) this.apply("ADDED", reading);
     };
     try {
-      await reflector.listBesideWatch(offer, signal);
+      await reflector.listBesideWatch(offer, { signal, keys: keys?.filter((key) => this.covers(key)) });
     } finally {
       this.#fetches.delete(changed);
     }

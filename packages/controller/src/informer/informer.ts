@@ -15,7 +15,7 @@ import type {
   FailureVerdict,
   ReflectorCounts,
 } from "../reflector/reflector-options.ts";
-import type { CacheFilter } from "./cache-filter.ts";
+import type { CacheFilter, FetchOmittedOptions } from "./cache-filter.ts";
 import { CachePartition } from "./cache-partition.ts";
 import type { Change } from "./delivery.ts";
 import { HandlerListener } from "./handler-listener.ts";
@@ -399,16 +399,15 @@ export class Informer<T extends ObjectLike = KubeObject> {
   /**
    * Lists again while the watch continues, and offers the objects that are not cached to the filter.
    *
-   * @param isWanted objects for which it returns false are skipped without being decoded
    * @returns false if the informer is not running, or stops meanwhile
    * @throws the error of a failed request
    */
-  async fetchOmitted(isWanted: (key: string) => boolean = () => true): Promise<boolean> {
+  async fetchOmitted(options: FetchOmittedOptions = {}): Promise<boolean> {
     const signal = this.#runSignal;
     if (signal === undefined) return false;
     try {
       for (const [index, partition] of this.#partitions.entries())
-        await partition.fetchOmitted(this.#reflectors[index]!, isWanted, signal);
+        await partition.fetchOmitted(this.#reflectors[index]!, options, signal);
     } catch (error) {
       if (!signal.aborted) throw error;
     }

@@ -67,7 +67,7 @@ export interface LastFailure {
 export interface ReflectorCounts {
   /** Completed lists that replaced the cache, including streaming lists. */
   readonly replaces: number;
-  /** Completed lists of `Informer.fetchOmitted`. */
+  /** Completed lists of the whole collection by `Informer.fetchOmitted`. */
   readonly fetches?: number;
   /** Watches opened. */
   readonly watches: number;

@@ -1,4 +1,4 @@
-import { StatusError, type KubeObject } from "@meridian/kube";
+import { parseObjectKey, StatusError, type KubeObject } from "@meridian/kube";
 import { messageOf, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { SelectionOptions } from "../client/requests.ts";
@@ -102,17 +102,34 @@ export class Reflector {
     this.#abortWatch?.(cause);
   }
 
-  /** Lists the collection without affecting the watch or the target. A reading is valid only during the call. */
-  async listBesideWatch(onItem: (reading: ObjectReading) => void, signal: AbortSignal): Promise<void> {
+  /**
+   * Lists the collection without affecting the watch or the target. A reading is valid only during the call.
+   *
+   * @param keys restricts it to these objects, with one request for each
+   */
+  async listBesideWatch(
+    onItem: (reading: ObjectReading) => void,
+    { signal, keys }: { readonly signal: AbortSignal; readonly keys?: readonly string[] | undefined },
+  ): Promise<void> {
+    if (keys === undefined) {
+      await this.#listPages(this.#selection, onItem, signal);
+      this.#counts.fetches++;
+    } else for (const key of keys) await this.#listPages(narrowedTo(key, this.#selection), onItem, signal);
+  }
+
+  async #listPages(
+    selection: SelectionOptions,
+    onItem: (reading: ObjectReading) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { client, type, pageSize, wireFormat, compressed, mapLimit } = this.#options;
     const limit = Math.min(pageSize || Infinity, pageSizeBesideWatch);
     let continueToken: string | undefined;
     do {
       await this.#clock.garbageCollection?.();
-      const query = { ...this.#selection, signal, wireFormat, compressed, mapLimit, limit, continueToken };
+      const query = { ...selection, signal, wireFormat, compressed, mapLimit, limit, continueToken };
       continueToken = (await client.listRaw(type, query, onItem)).continue;
     } while (continueToken !== undefined && continueToken !== "");
-    this.#counts.fetches++;
   }
 
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
@@ -380,3 +397,11 @@ export class Reflector {
 
 const incompleteStream = (why: string): ControllerError =>
   new ControllerError("DeadlineExceeded", `streaming list did not complete: ${why}`);
+
+/** Unlike a GET, a list of one name respects the selectors and needs no other RBAC permission. */
+function narrowedTo(key: string, selection: SelectionOptions): SelectionOptions {
+  const { namespace, name } = parseObjectKey(key);
+  const byName = `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`;
+  const { fieldSelector } = selection;
+  return { ...selection, namespace, fieldSelector: fieldSelector ? `${fieldSelector},${byName}` : byName };
+}
