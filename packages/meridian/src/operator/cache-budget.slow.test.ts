@@ -193,6 +193,20 @@ test("new Gslbs are served although older objects that nothing refers to fill th
   }
 });
 
+test("each new Gslb in a full namespace is served within seconds, although its Ingress was ignored", async () => {
+  const { client, settle, answer, flood } = await open();
+  await flood("demo", "abcdefghijkl");
+  const names = manyNames.slice(0, 10);
+  for (const name of names) {
+    await settle(createBackend(client(), name), 0);
+    await settle(createIngress(client(), name, { targets: served }), 0);
+  }
+  for (const name of names) {
+    await settle(createGslb(client(), name, { strategy: { type: "roundRobin" } }), 20_000);
+    assert.deepEqual([name, answer(name)], [name, served]);
+  }
+});
+
 test("status counts ignored Gslbs and reports an error, unlike for objects that nothing refers to", async () => {
   const { fleet, client, settle, flood, status, refused } = await open();
   await flood("demo", "abcdef");

@@ -27,6 +27,7 @@ import {
 } from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
+import { FetchSchedule } from "./fetch-schedule.ts";
 import { mapLimitFor } from "./map-limit.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { TruncationReports } from "./truncation-reports.ts";
@@ -66,13 +67,11 @@ interface Tracked {
   readonly truncations: TruncationReports;
   /** Omitted objects that have been admitted again. One from a list is readable only when that list ends. */
   readonly returning: Set<string>;
-  /** Whether an omitted object fits now, and waits for a list. */
+  /** Whether an omitted object fits now, and waits for a fetch. */
   isIncomplete: boolean;
   /** Cancels the next fetch, if one is scheduled. */
   cancelFetch?: () => void;
-  /** On the monotonic clock. */
-  nextFetchAtMs: number;
-  intervalMs: number;
+  readonly schedule: FetchSchedule;
 }
 
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
@@ -82,11 +81,6 @@ const settleMs = 5_000;
  * evictions delay watch events.
  */
 const slackShare = { firstList: 1 / 8, later: 1 / 64 };
-/**
- * A list of all namespaces is costly for the API server, so the interval doubles while lists keep being needed. Many new Gslbs
- * need a few in a row, because each one that is served makes room for more.
- */
-const fetchIntervalMs = { min: 5_000, max: 180_000 };
 
 /** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
 export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
@@ -254,8 +248,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       truncations: new TruncationReports(this.#runtime.log, this.#options.events),
       returning: new Set(),
       isIncomplete: false,
-      nextFetchAtMs: -Infinity,
-      intervalMs: fetchIntervalMs.min,
+      schedule: new FetchSchedule(),
     };
     this.#tracked.set(informer, tracked);
     return tracked;
@@ -434,24 +427,21 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #scheduleFetch(tracked: Tracked): void {
     const { clock } = this.#runtime;
-    const delayMs = Math.max(0, tracked.nextFetchAtMs - clock.monotonicMs());
+    const delayMs = tracked.schedule.delayMs(clock.monotonicMs());
     tracked.isIncomplete = true;
-    tracked.cancelFetch = clock.after(delayMs, () => {
-      const { min, max } = fetchIntervalMs;
-      const wasIdle = clock.monotonicMs() - tracked.nextFetchAtMs > max;
-      tracked.intervalMs = wasIdle ? min : Math.min(2 * tracked.intervalMs, max);
-      tracked.nextFetchAtMs = clock.monotonicMs() + tracked.intervalMs;
-      void this.#fetchOmitted(tracked);
-    });
+    tracked.cancelFetch = clock.after(delayMs, () => void this.#fetchOmitted(tracked));
   }
 
   /** Never rejects. */
   async #fetchOmitted(tracked: Tracked): Promise<void> {
-    const { informer } = tracked;
+    const { clock } = this.#runtime;
+    const { informer, omitted, schedule } = tracked;
+    const isWanted = (key: string): boolean => this.#hasRoom(tracked, key);
+    const keys = schedule.start([...omitted].filter(isWanted), clock.monotonicMs());
     try {
-      if (!(await informer.fetchOmitted((key) => this.#hasRoom(tracked, key)))) return;
+      if (!(await informer.fetchOmitted({ isWanted, keys }))) return;
     } catch (error) {
-      tracked.nextFetchAtMs = this.#runtime.clock.monotonicMs() + fetchIntervalMs.min;
+      schedule.fail(clock.monotonicMs());
       const fields = { kind: informer.type.kind, error };
       this.#runtime.log.warn(
         "failed to list the objects that fit the cache budget again; retrying later",
