@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
-import { budgetReadings, type Budgets } from "../budget/budget-readings.ts";
-import type { OverBudgetObject } from "../resources/budget-reading.ts";
+import { budgetReadings } from "../budget/budget-readings.ts";
+import type { BudgetReading, OverBudgetObject } from "../resources/budget-reading.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { NameServerTracker } from "../delegation/name-server-tracker.ts";
 import { canonicalName } from "../names/dns-name.ts";
@@ -76,9 +76,10 @@ export function describeCluster(
       ...omitUndefined({ delegation: nameServers.describe(zone) ?? known?.delegation }),
     };
   });
-  const overBudget = overBudgetObjects({ cache, budget, networkBudgets });
-  const refusedGslbs = budget?.reading.refused.filter(({ kind }) => kind === "Gslb").length ?? 0;
-  const overBudgetGslbs = refusedGslbs + (cache.budget?.reading.ignoredGslbs ?? 0);
+  const readings = budgetReadings({ cache, budget, networkBudgets });
+  const overBudget = overBudgetObjects(readings);
+  const refusedGslbs = readings.get("records")?.refused.filter(({ kind }) => kind === "Gslb").length ?? 0;
+  const overBudgetGslbs = refusedGslbs + (cache.budget?.countIgnoredGslbs() ?? 0);
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -93,12 +94,12 @@ export function describeCluster(
 }
 
 /** Refused Gslbs come last, because their conditions report them too. Ignored ones get no condition. */
-export function overBudgetObjects(budgets: Budgets): readonly OverBudgetObject[] {
+export function overBudgetObjects(readings: ReadonlyMap<string, BudgetReading>): readonly OverBudgetObject[] {
   const rank = ({ kind, limit }: OverBudgetObject): number => {
     if (limit === "cache" && kind === "Gslb") return 0;
     return limit === "cache" || limit === "map" ? 1 : refusedKindRanks[kind]!;
   };
-  return [...budgetReadings(budgets).values()]
+  return [...readings.values()]
     .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))
     .slice(0, overBudgetObjectsMax)

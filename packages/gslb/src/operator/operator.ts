@@ -2,6 +2,7 @@ import type { SourceInformer } from "@meridian/controller";
 import type { GeoStatus, LastGoodGeo, Zone } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { withChallenges } from "../acme/explain-challenges.ts";
+import { budgetReadings } from "../budget/budget-readings.ts";
 import type { Explanation } from "../decide/explanation.ts";
 import { canonicalName, isInZone, matchingHost, suffixesOf } from "../names/dns-name.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
@@ -149,7 +150,7 @@ function explainHost(
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.plans.get(holder),
     plans: gslbs.plans,
-    overBudget: overBudgetObjects({ cache, budget }),
+    overBudget: overBudgetObjects(budgetReadings({ cache, budget })),
     views: views.of(host),
     sessions: zone === undefined ? [] : peers.sessions(zone.origin),
     dampedUntil: zone && fleet.zones.get(zone.origin)?.dampedUntil,

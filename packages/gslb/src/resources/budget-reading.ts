@@ -3,8 +3,6 @@ export interface BudgetReading {
   readonly limitBytes: number;
   readonly usedBytes: number;
   readonly refused: readonly OverBudgetObject[];
-  /** Only for the informer caches, whose `refused` has one object per namespace. */
-  readonly ignoredGslbs?: number;
 }
 
 /** The use of a further limit within a budget, which can be reached before the budget's own. */

@@ -15,16 +15,23 @@ const stepShare = 1 / 16;
  * Gslbs without hosts may take this share of the room that served hosts leave in a namespace, and the rest of them are deferred.
  * If they took it all, the objects that they refer to would never be cached, and none of them would ever be served.
  */
-const idleGslbShare = 1 / 2;
+const newGslbShare = 1 / 2;
 /** The order in which a namespace's objects are cached. New Gslbs follow all that served hosts may need, so they cost no answer. */
 const tiers = {
+  /** Served Gslbs, and the objects that they name. */
   used: 0,
+  /** Objects that a served Gslb may select, and kinds that need no reference, such as Gateways. */
   maybeUsed: 1,
-  idle: 2,
+  /** Gslbs without hosts, up to `newGslbShare`. */
+  newGslb: 2,
+  /** The objects that those Gslbs name. */
   wanted: 3,
+  /** The objects that they may select. */
   maybeWanted: 4,
   unused: 5,
+  /** Gslbs without hosts, beyond `newGslbShare`. */
   deferred: 6,
+  /** Deleted Gslbs that serve nothing. */
   deleted: 7,
 };
 /** More than any size, and than any creation time in milliseconds. */
@@ -81,7 +88,7 @@ interface Ranking {
   readonly used: ReadonlySet<ReferenceKey>;
   /** The keys that Gslbs without hosts refer to, unless those are deferred. */
   readonly wanted?: ReadonlySet<ReferenceKey>;
-  /** The oldest Gslb that does not fit `idleGslbShare`. */
+  /** The oldest Gslb that does not fit `newGslbShare`. */
   readonly firstDeferred?: CacheDemand | undefined;
 }
 
@@ -110,7 +117,7 @@ export function allocateCache(
     const firstDeferred = fits ? undefined : firstDeferredGslb(demand, shareBytes, used);
     const ranking = { used, wanted, firstDeferred };
     for (const gslb of demand.gslbs)
-      if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.idle)
+      if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.newGslb)
         for (const key of gslb.wants) wanted.add(key);
     if (!fits) overflowing.set(namespace, ranking);
   }
@@ -130,11 +137,11 @@ function firstDeferredGslb(
   used: ReadonlySet<ReferenceKey>,
 ): CacheDemand | undefined {
   const ranking = { used };
-  const idle = [...gslbs].filter((gslb) => tierOf(gslb, ranking) === tiers.idle);
-  if (idle.length === 0) return undefined;
+  const newGslbs = [...gslbs].filter((gslb) => tierOf(gslb, ranking) === tiers.newGslb);
+  if (newGslbs.length === 0) return undefined;
   let freeBytes = creditBytes + shareBytes;
-  for (const demand of demands) if (tierOf(demand, ranking) < tiers.idle) freeBytes -= demand.bytes;
-  return firstBeyond(idle, idleGslbShare * freeBytes, ranking);
+  for (const demand of demands) if (tierOf(demand, ranking) < tiers.newGslb) freeBytes -= demand.bytes;
+  return firstBeyond(newGslbs, newGslbShare * freeBytes, ranking);
 }
 
 /** The first demand that does not fit. It sorts the distinct ranks and then one rank's demands, which is faster than sorting all. */
@@ -214,7 +221,7 @@ function tierOf(demand: CacheDemand, { used, wanted, firstDeferred }: Ranking): 
   if (kind === "Gslb") {
     const fits =
       firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;
-    return fits ? tiers.idle : tiers.deferred;
+    return fits ? tiers.newGslb : tiers.deferred;
   }
   if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
   if (wanted?.has(usedAs) === true) return tiers.wanted;

@@ -82,7 +82,7 @@ const settleMs = 5_000;
  */
 const slackShare = { firstList: 1 / 8, later: 1 / 64 };
 
-/** Keeps the informer caches of namespaced kinds within their memory limit, by omitting objects from them. */
+/** Keeps the informer caches of namespaced kinds within their memory limit by omitting objects, which messages call "ignored". */
 export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   readonly #runtime: InformerRuntime;
   readonly #options: CacheBudgetOptions;
@@ -129,12 +129,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       limitBytes: coveredBytes + this.limitBytes,
       usedBytes: coveredBytes + this.#usedBytes,
       refused: [...refused, ...truncated],
-      ignoredGslbs: this.#ignoredGslbs,
     };
   }
 
-  /** A legacy Gslb has no effect beside a canonical one with its name. */
-  get #ignoredGslbs(): number {
+  /** Skips a legacy Gslb beside a canonical one with its name, because it has no effect. */
+  countIgnoredGslbs(): number {
     const canonical = this.#gslbs.get(gslbType.group);
     return [...this.#gslbs.values()].flatMap((tracked) =>
       missingKeys(tracked).filter((key) => tracked === canonical || canonical?.demands.has(key) !== true),
