@@ -33,7 +33,7 @@ export class SlicedJsonParser {
   readonly #hasPriority: boolean;
   #last: Promise<unknown> = Promise.resolve();
 
-  /** With `hasPriority`, it goes before most other work that has yielded, if the clock supports that. */
+  /** With `hasPriority`, parsing resumes before most other work that has yielded, if the clock supports that. */
   constructor(clock: ParserClock, { hasPriority = false }: { readonly hasPriority?: boolean } = {}) {
     this.#hasPriority = hasPriority && clock.yieldWithPriority !== undefined;
     this.#clock = clock;

@@ -134,11 +134,17 @@ test("fetchOmitted brings objects back while the watch continues, but not one th
   assert.equal(await informer.fetchOmitted(), false);
 });
 
-test("fetchOmitted with keys requests only those objects, within the informer's selectors", async (t) => {
+test("fetchOmitted with keys requests only those objects, within the informer's namespace and selectors", async (t) => {
   const { truth, clock, client, runtime } = testApi({ types: [configMapType] });
   for (const name of ["a", "b,c=d", "e", "unselected"]) truth.put(configMap(name, ""));
   const fieldSelector = "metadata.name!=unselected";
-  const informer = new Informer<ConfigMap>(runtime, { client, type: configMapType, fieldSelector });
+  truth.put({ ...configMap("", ""), metadata: { namespace: "other", name: "e" } });
+  const informer = new Informer<ConfigMap>(runtime, {
+    client,
+    type: configMapType,
+    namespace: "demo",
+    fieldSelector,
+  });
   const stopping = new AbortController();
   const running = informer.run(stopping.signal);
   await clock.outcome(informer.synced);
@@ -146,7 +152,7 @@ test("fetchOmitted with keys requests only those objects, within the informer's 
   const lists = t.mock.method(client, "listRaw");
   const keys = ["demo/a", "demo/b,c=d", "demo/unselected", "other/e"];
   await clock.outcome(informer.fetchOmitted({ keys }));
-  assert.deepEqual([[...informer.lister.keys()].sort(), lists.mock.callCount()], [keys.slice(0, 2), 4]);
+  assert.deepEqual([[...informer.lister.keys()].sort(), lists.mock.callCount()], [keys.slice(0, 2), 3]);
   stopping.abort(new Error("stopped"));
   await clock.outcome(running);
 });

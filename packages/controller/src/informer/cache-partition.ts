@@ -107,7 +107,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
       if (!isAheadOfWatch && isWanted(key)) this.apply("ADDED", reading);
     };
     try {
-      await reflector.listBesideWatch(offer, { signal, keys: keys?.filter((key) => this.covers(key)) });
+      await reflector.listBesideWatch(offer, { signal, keys });
     } finally {
       this.#fetches.delete(changed);
     }

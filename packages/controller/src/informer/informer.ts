@@ -397,7 +397,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   }
 
   /**
-   * Lists again while the watch continues, and offers the objects that are not cached to the filter.
+   * Fetches the objects that are not cached while the watch continues, and offers them to the filter.
    *
    * @returns false if the informer is not running, or stops meanwhile
    * @throws the error of a failed request

@@ -114,7 +114,12 @@ export class Reflector {
     if (keys === undefined) {
       await this.#listPages(this.#selection, onItem, signal);
       this.#counts.fetches++;
-    } else for (const key of keys) await this.#listPages(narrowedTo(key, this.#selection), onItem, signal);
+      return;
+    }
+    for (const key of keys) {
+      const selection = narrowedTo(key, this.#selection);
+      if (selection !== undefined) await this.#listPages(selection, onItem, signal);
+    }
   }
 
   async #listPages(
@@ -398,9 +403,14 @@ export class Reflector {
 const incompleteStream = (why: string): ControllerError =>
   new ControllerError("DeadlineExceeded", `streaming list did not complete: ${why}`);
 
-/** Unlike a GET, a list of one name respects the selectors and needs no other RBAC permission. */
-function narrowedTo(key: string, selection: SelectionOptions): SelectionOptions {
+/**
+ * Unlike a GET, a list of one name respects the selectors and needs no other RBAC permission.
+ *
+ * @returns `undefined` for a key outside the selected namespace
+ */
+function narrowedTo(key: string, selection: SelectionOptions): SelectionOptions | undefined {
   const { namespace, name } = parseObjectKey(key);
+  if (selection.namespace && selection.namespace !== namespace) return undefined;
   const byName = `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`;
   const { fieldSelector } = selection;
   return { ...selection, namespace, fieldSelector: fieldSelector ? `${fieldSelector},${byName}` : byName };
