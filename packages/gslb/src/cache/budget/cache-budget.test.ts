@@ -88,7 +88,7 @@ test("a namespace is reported until its ignored objects have returned", async (t
   assert.deepEqual([logged, budget.reading.refused.map(({ name }) => name)], [[], ["b"]]);
   assert.match(
     budget.reading.refused[0]!.message,
-    /demo\/b is ignored until the operator has listed it again/,
+    /demo\/b is ignored until the operator has fetched it again/,
   );
   failing.mock.restore();
   await clock.advance(15_000);

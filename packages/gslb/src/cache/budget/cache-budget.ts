@@ -119,7 +119,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         limit: "cache",
         message: this.#cutoffs.has(namespace)
           ? this.#describe(demand)
-          : `${kind} ${key} is ignored until the operator has listed it again, within three minutes; its namespace fits the cache budget now`,
+          : `${kind} ${key} is ignored until the operator has fetched it again, within three minutes; its namespace fits the cache budget now`,
       };
     });
     const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
@@ -440,10 +440,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     try {
       if (!(await informer.fetchOmitted({ isWanted, keys }))) return;
     } catch (error) {
-      schedule.fail(clock.monotonicMs());
+      schedule.fail(clock.monotonicMs(), { wasList: keys === undefined });
       const fields = { kind: informer.type.kind, error };
       this.#runtime.log.warn(
-        "failed to list the objects that fit the cache budget again; retrying later",
+        "failed to fetch the objects that fit the cache budget again; retrying later",
         fields,
       );
     }

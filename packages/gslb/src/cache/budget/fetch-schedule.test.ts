@@ -29,6 +29,13 @@ test("a few objects never cause a list", () => {
 test("a failed list is retried after 5 s", () => {
   const schedule = new FetchSchedule();
   for (const nowMs of [0, 5_000, 15_000]) schedule.start(crowd, nowMs);
-  schedule.fail(16_000);
+  schedule.fail(16_000, { wasList: true });
   assert.deepEqual([schedule.delayMs(16_000), schedule.start(crowd, 21_000)], [5_000, undefined]);
+});
+
+test("a failed request by name does not shorten the wait for a list", () => {
+  const schedule = new FetchSchedule();
+  for (const nowMs of [0, 5_000, 15_000, 20_000]) schedule.start(crowd, nowMs);
+  schedule.fail(21_000, { wasList: false });
+  assert.deepEqual(schedule.start(crowd, 26_000), crowd.slice(0, 50));
 });

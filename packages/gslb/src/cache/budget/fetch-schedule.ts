@@ -36,8 +36,9 @@ export class FetchSchedule {
     return undefined;
   }
 
-  /** The retry may list at once, because the objects have had their wait. */
-  fail(nowMs: number): void {
-    this.#nextFetchAtMs = this.#nextListAtMs = nowMs + fetchIntervalMs;
+  /** A failed list is retried with the next fetch. A failed request by name causes no list, which would add to an overload. */
+  fail(nowMs: number, { wasList }: { readonly wasList: boolean }): void {
+    this.#nextFetchAtMs = nowMs + fetchIntervalMs;
+    if (wasList) this.#nextListAtMs = this.#nextFetchAtMs;
   }
 }
