@@ -339,3 +339,20 @@ test("large peer-only DNSEndpoints are built in separate batches", async () => {
   await settle();
   assert.deepEqual([...seen], [1, 2]);
 });
+
+test("a failover during a pending change follows the order of the served entries, not of their edits", async () => {
+  const { put, settle, interleave, zone, versionOf } = await openFixture();
+  const [alias, delegation] = [record("sub", "CNAME", "example.net"), record("sub", "NS", "ns.example.net")];
+  put("a/other", [delegation]);
+  await settle();
+  put("a/other", [alias, delegation]);
+  put("own/app", [a("app.sub", 1)]);
+  await settle();
+  const seen: number[] = [];
+  zone.observe(() => seen.push(versionOf("app.sub")));
+  await interleave([
+    () => put("a/other", [delegation, ...many("h", unslicedNamesMax + 1, 1)]),
+    () => put("own/app", [a("app.sub", 2)]),
+  ]);
+  assert.deepEqual(seen, [2, 0]);
+});

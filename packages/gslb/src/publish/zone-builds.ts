@@ -250,7 +250,8 @@ export class ZoneBuilds {
     if (pending.length === 0 || isLocalTargetsName(name)) return undefined;
     const keys = new Set(pending.map(({ key }) => key));
     const others = this.#options.index.claimsAt(name).filter(({ key }) => !keys.has(key));
-    return [...others, ...pending.flatMap((change) => change.servedAt(name))].sort(byAge);
+    const served = pending.flatMap((change) => change.servedAt(name));
+    return [...others, ...served].sort((a, b) => byAge(a, b) || a.position - b.position);
   }
 
   #isLarge(names: ReadonlySet<string>): boolean {
