@@ -210,8 +210,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "DNSEndpointNotOwned",
         "False",
-        "A DNSEndpoint with the Gslb's name belongs to something else.",
-        "Delete that DNSEndpoint, or rename the Gslb.",
+        "A DNSEndpoint with the Gslb's name has another controller, or static records that the Gslb would overwrite.",
+        "Rename the Gslb, or delete that DNSEndpoint after moving any records that you need.",
       ],
       [
         "RecordRefused",

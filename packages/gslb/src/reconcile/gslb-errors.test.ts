@@ -156,3 +156,64 @@ test("a DNSEndpoint with another controller is left alone and reported, without 
   assert.deepEqual(left?.spec?.endpoints, []);
   await fixture.close();
 });
+
+const entry = (label: string, recordType: string, target: string, labels = {}) => ({
+  dnsName: `${label}.cloud.example.com`,
+  recordType,
+  targets: [target],
+  labels,
+});
+
+/** Creates the Gslb `app` after a DNSEndpoint of that name, which has no owner. */
+async function startBeside(endpoints: readonly object[]) {
+  const fixture = createGslbFixture();
+  const ref = { namespace: "demo", name: "app" };
+  const put = (records: readonly object[]) =>
+    fixture.truth.put({
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata: { ...ref, labels: { "k8gb.io/dnstype": "local" } },
+      spec: { endpoints: records },
+    } as KubeObject);
+  put(endpoints);
+  fixture.truth.put(gslb("app", { type: "roundRobin" }));
+  await fixture.start();
+  await fixture.clock.advance(5_000);
+  return {
+    fixture,
+    put,
+    endpoint: () => fixture.truth.get<DnsEndpoint>(dnsEndpointType, ref)!,
+    programmed: () =>
+      findCondition(fixture.truth.get<Gslb>(gslbType, ref)!.status?.conditions, "Programmed")!,
+  };
+}
+
+for (const lost of [entry("static", "A", "192.0.2.9"), entry("app", "MX", "10 mail.example.net")])
+  test(`a new Gslb does not overwrite the static record ${lost.dnsName} ${lost.recordType}`, async () => {
+    const { fixture, put, endpoint, programmed } = await startBeside([lost]);
+    assert.deepEqual([endpoint().spec?.endpoints, programmed().reason], [[lost], "DNSEndpointNotOwned"]);
+    assert.match(
+      programmed().message,
+      new RegExp(`demo/app has the static record ${lost.dnsName} ${lost.recordType}`),
+    );
+    fixture.takeReconciled();
+    await fixture.clock.advance(3_600_000);
+    assert.deepEqual(fixture.takeReconciled(), []);
+    put([]);
+    await fixture.clock.advance(5_000);
+    assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
+    await fixture.close();
+  });
+
+test("a new Gslb adopts a DNSEndpoint with generated records and its hosts' addresses, and then keeps it", async () => {
+  const { fixture, put, endpoint, programmed } = await startBeside([
+    entry("App", "A", "192.0.2.9"),
+    entry("removed", "A", "192.0.2.9", { strategy: "failover" }),
+    entry("localtargets-removed", "A", "192.0.2.9"),
+  ]);
+  assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
+  put([entry("static", "A", "192.0.2.9")]);
+  await fixture.clock.advance(5_000);
+  assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
+  await fixture.close();
+});

@@ -21,7 +21,7 @@ import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { lastAddresses } from "../resources/status-limits.ts";
-import { endpointProblem } from "../status/desired-dns-endpoint.ts";
+import { adoptionProblem, endpointProblem } from "../status/desired-dns-endpoint.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 export interface SnapshotSources {
@@ -79,10 +79,13 @@ export class SnapshotBuilder {
     const sources = this.#sources;
     const { claims } = state;
     const key = objectKey(gslb.metadata);
-    const problem = endpointProblem(sources.cache.endpoints.lister.get(key), gslb);
+    const { reference } = state;
+    const endpoint = sources.cache.endpoints.lister.get(key);
+    const problem =
+      endpointProblem(endpoint, gslb) ??
+      adoptionProblem(endpoint, gslb, reference.kind === "resolved" ? reference.servers : []);
     const exposed = this.#exposed({ gslb, resolved }, state);
     const lastKnown = lastAddresses(gslb.status);
-    const { reference } = state;
     return {
       gslb,
       geoTag: sources.geoTag,
