@@ -47,8 +47,9 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   });
   const answers = answersFor(host, facts);
   const explanations = clusters.flatMap(({ cluster, explanation }) => {
-    const picks = answers.find((answer) => answer.cluster.name === cluster)?.picks;
-    return explanation && picks ? [{ cluster, explanation, picks }] : [];
+    const { picks, local } = answers.find((answer) => answer.cluster.name === cluster) ?? {};
+    const isRefused = local?.record?.local?.refusal !== undefined;
+    return explanation && picks ? [{ cluster, explanation, picks, isRefused }] : [];
   });
   const requested = canonicalName(request.name);
   const subject = requested === host ? host : `${requested} (wildcard ${host})`;

@@ -15,6 +15,8 @@ export interface ClusterExplanation {
   readonly explanation: PublishedExplanation;
   /** The addresses by cluster. Default: derived from the explanations. */
   readonly picks?: Picks;
+  /** Whether the DNS server refuses the explained records, for example because an older DNSEndpoint has the host. */
+  readonly isRefused?: boolean;
 }
 
 /** The rules that need no mention, because they are what the strategy normally does. */
@@ -31,8 +33,8 @@ export function hostHeadline(
   host: string,
   clusters: readonly ClusterExplanation[],
 ): Pick<HostDetail, "answer" | "reason" | "groups"> {
-  const described = groupBy(clusters, ({ explanation }) =>
-    JSON.stringify([targetsOf(explanation), aliasOf(explanation)]),
+  const described = groupBy(clusters, ({ explanation, isRefused = false }) =>
+    JSON.stringify([targetsOf(explanation), aliasOf(explanation), isRefused]),
   )
     .sort((a, b) => b.length - a.length)
     .map((members) => {
@@ -117,6 +119,7 @@ function answerText(
   all: readonly ClusterExplanation[],
 ): string {
   const { internalTargets = noTargets } = members[0]?.explanation.decision ?? {};
+  if (members[0]?.isRefused === true) return "is not answered from its Gslb";
   if (alias !== undefined) return `is answered with a CNAME to ${alias}`;
   if (!hasTargets(targets))
     return hasTargets(internalTargets)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readFleet } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
 import { ingressType } from "@meridian/kube";
 import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
 
@@ -31,3 +31,26 @@ for (const [reason, host] of [
       reason === "HostConflict" ? 1 : 0,
     );
   });
+
+test("the explanation of a host that an older DNSEndpoint hides claims no address of its Gslb", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
+  const { client } = fleet.clusters.get("eu")!;
+  const ref = { namespace: "demo", name: "app" };
+  const { apiVersion, kind, spec } = await fleet.complete(client.get<Gslb>(gslbType, ref));
+  await fleet.complete(client.delete(gslbType, ref));
+  await fleet.complete(
+    client.create<DnsEndpoint>(dnsEndpointType, {
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata: { ...ref, name: "static", labels: { "k8gb.io/dnstype": "local" } },
+      spec: { endpoints: [{ dnsName: `app.${zone}`, recordType: "A", targets: ["192.0.2.99"] }] },
+    }),
+  );
+  await fleet.pass(5_000);
+  await fleet.complete(client.create<Gslb>(gslbType, { apiVersion, kind, metadata: ref, spec: spec! }));
+  await fleet.pass(20_000);
+  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
+  const { answer, reason } = await fleet.complete(view.host(`app.${zone}`));
+  assert.equal(answer, `app.${zone} is not answered from its Gslb`);
+  assert.match(reason, /older DNSEndpoint demo\/static/);
+});
