@@ -523,3 +523,17 @@ test("a rejected NS record affects no host while a change to its name is pending
     );
   }
 });
+
+test("a mistake within one object is reported with its fix", () => {
+  const records = [
+    a("app.x", ["y"], { recordType: "CNAME" }),
+    a("app.x", ["192.0.2.1"]),
+    a("app.x", ["mail"], { recordType: "MX" }),
+  ];
+  const [conflict, invalid] = indexOf(object("d/one", records)).resolve("app.x", "x").problems;
+  assert.match(
+    conflict!.message,
+    /A conflicts with the CNAME record in an earlier entry of this DNSEndpoint/,
+  );
+  assert.match(invalid!.message, /MX cannot be served: .*such as 10 mail.example.net$/);
+});

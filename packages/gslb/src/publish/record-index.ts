@@ -449,8 +449,17 @@ function dataProblem(claim: Claim, modes: AnswerModes): string | undefined {
   const { set, refused } = toRecordSet(claim, modes);
   if (set.data.length === 0 && refused.length > 0) return refusedTargets(claim, refused);
   const problem = recordSetProblem(set);
-  return problem && `${claim.name} ${claim.type} cannot be served: ${problem}`;
+  if (problem === undefined) return undefined;
+  const format = targetFormats.get(claim.type);
+  return `${claim.name} ${claim.type} cannot be served: ${problem}${format === undefined ? "" : `; write each target as ${format}`}`;
 }
+
+/** The common types whose targets have several fields. */
+const targetFormats: ReadonlyMap<string, string> = new Map([
+  ["MX", "a preference and a host, such as 10 mail.example.net"],
+  ["SRV", "a priority, a weight, a port and a host, such as 10 5 443 app.example.net"],
+  ["CAA", 'flags, a tag and a value, such as 0 issue "ca.example.net"'],
+]);
 
 function conflictOf(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
   const holder = winners.get(claim.type);
@@ -460,9 +469,10 @@ function conflictOf(claim: Claim, winners: ReadonlyMap<string, Claim>): string |
   if (address !== undefined)
     return `${claim.name} ${claim.type} conflicts with the ${address.type} record in the older DNSEndpoint ${address.key}: all addresses of a Gslb host must come from one object; remove one of the records`;
   const cname = claim.type === "CNAME" ? winners.values().next().value : winners.get("CNAME");
-  return cname === undefined
-    ? undefined
-    : `${claim.name} ${claim.type} conflicts with the ${cname.type} record in the older DNSEndpoint ${cname.key}: a CNAME cannot coexist with other records; remove one of them`;
+  if (cname === undefined) return undefined;
+  const place =
+    cname.key === claim.key ? "an earlier entry of this DNSEndpoint" : `the older DNSEndpoint ${cname.key}`;
+  return `${claim.name} ${claim.type} conflicts with the ${cname.type} record in ${place}: a CNAME cannot coexist with other records; remove one of them`;
 }
 
 /** Another object's addresses of the other family, if either is a Gslb's. A host is balanced as a whole. */
