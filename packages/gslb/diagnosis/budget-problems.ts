@@ -1,3 +1,5 @@
+import { formatTime } from "@meridian/kube";
+import { overBudgetKey } from "../src/state/fault-times.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
 
@@ -11,16 +13,21 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
       : limit !== "map" && (kind === "Zone" || kind === "DNSEndpoint");
   return overBudget
     .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache" || limit === "map")
-    .map(({ kind, limit, message }) => ({
-      severity: lacksNames(kind, limit) ? "error" : "warning",
-      reason: "OverBudget",
-      cluster: name,
-      message: `in ${name}, ${message}`,
-      remedy:
-        limit === "map"
-          ? "Remove unused entries from that field."
-          : `${shrinkAdvice(kind, limit)}, or raise the limits that the message names.`,
-    }));
+    .map((object) => {
+      const { kind, limit, message } = object;
+      const since = published?.since?.[overBudgetKey(object)];
+      return {
+        severity: lacksNames(kind, limit) ? "error" : "warning",
+        reason: "OverBudget",
+        cluster: name,
+        message: `in ${name}, ${message}`,
+        remedy:
+          limit === "map"
+            ? "Remove unused entries from that field."
+            : `${shrinkAdvice(kind, limit)}, or raise the limits that the message names.`,
+        ...(since !== undefined && { since: formatTime(since) }),
+      };
+    });
 }
 
 function shrinkAdvice(kind: string, limit: string): string {

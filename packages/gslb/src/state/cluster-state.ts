@@ -42,7 +42,7 @@ export interface ClusterState {
   readonly witnesses?: readonly WitnessState[];
   /** The operator's own CRDs that have been deleted. Absent if there are none. */
   readonly missingCrds?: readonly string[];
-  /** When each of the faults above began, in wall-clock milliseconds, by its reason and geo tag. Absent if there are none. */
+  /** When each of the faults above began, in wall-clock milliseconds, by its reason and its geo tag or object. Absent if there are none. */
   readonly since?: Readonly<Record<string, number>>;
 }
 

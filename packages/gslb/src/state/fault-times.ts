@@ -1,8 +1,14 @@
+import type { OverBudgetObject } from "../resources/budget-reading.ts";
 import type { ClusterState, PeerLinkState } from "./cluster-state.ts";
 
 /** The key in `ClusterState.since` of a problem that `meridian status` reports. */
 export function faultKey(reason: string, cluster: string | undefined): string {
   return cluster === undefined ? reason : `${reason} ${cluster}`;
+}
+
+/** The key of one refusal. A full cache is a fault of the namespace, because the object that it names can change. */
+export function overBudgetKey({ limit, kind, namespace, name }: OverBudgetObject): string {
+  return `OverBudget ${limit} ${limit === "cache" ? namespace : `${kind} ${namespace}/${name}`}`;
 }
 
 /** Adds the start time of each fault. One that the published state already has keeps its time. */
@@ -25,13 +31,13 @@ function* faultKeys(state: ClusterState): Generator<string> {
     zones,
     missingPermissions,
     missingCrds,
-    overBudget,
+    overBudget = [],
     replicaFaults = [],
     witnesses = [],
   } = state;
   if (missingPermissions.length > 0) yield faultKey("MissingPermissions", self);
   if (missingCrds !== undefined) yield faultKey("CrdMissing", self);
-  if (overBudget !== undefined) yield faultKey("OverBudget", self);
+  yield* overBudget.map(overBudgetKey);
   for (const { reason } of replicaFaults) yield faultKey(reason, self);
   if (witnesses.some(({ failure }) => failure !== undefined)) yield "WitnessUnreachable";
   for (const { peers, differences = [] } of zones) {

@@ -67,6 +67,7 @@ async function open(budget = {}) {
         .operator.readings.budgets!.get("cache")!
         .refused.map(({ kind, namespace, name }) => `${kind} ${namespace}/${name}`)
         .sort(),
+    problems: async () => (await summary()).problems,
     remedyFor: async (reason: string) =>
       (await summary()).problems.find((each) => each.reason === reason)!.remedy,
     status: async () => {
@@ -171,6 +172,17 @@ test("a served Gslb follows new EndpointSlices while its own namespace overflows
   assert.deepEqual(answer("app"), served);
   await restart();
   await assertFollowsHealth();
+});
+
+test("status shows when each namespace began to overflow", async () => {
+  const { fleet, problems, flood } = await open();
+  await flood("demo", "abcdef");
+  await fleet.pass(60_000);
+  await flood("other", "abcdef");
+  const overflows = (await problems()).filter(({ reason }) => reason === "OverBudget");
+  const sinceMs = (namespace: string) =>
+    Date.parse(overflows.find(({ message }) => message.includes(` ${namespace}/`))!.since!);
+  assert.ok(sinceMs("other") - sinceMs("demo") >= 60_000);
 });
 
 test("ignored objects return when there is room", async () => {
