@@ -157,11 +157,10 @@ test("a DNSEndpoint with another controller is left alone and reported, without 
   await fixture.close();
 });
 
-const entry = (label: string, recordType: string, target: string, labels = {}) => ({
+const entry = (label: string, recordType: string, target: string) => ({
   dnsName: `${label}.cloud.example.com`,
   recordType,
   targets: [target],
-  labels,
 });
 
 /** Creates the Gslb `app` after a DNSEndpoint of that name, which has no owner. */
@@ -208,7 +207,7 @@ for (const lost of [entry("static", "A", "192.0.2.9"), entry("app", "MX", "10 ma
 test("a new Gslb adopts a DNSEndpoint with generated records and its hosts' addresses, and then keeps it", async () => {
   const { fixture, put, endpoint, programmed } = await startBeside([
     entry("App", "A", "192.0.2.9"),
-    entry("removed", "A", "192.0.2.9", { strategy: "failover" }),
+    { ...entry("removed", "A", "192.0.2.9"), labels: { strategy: "failover" } },
     entry("localtargets-removed", "A", "192.0.2.9"),
   ]);
   assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
