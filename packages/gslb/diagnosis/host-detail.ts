@@ -64,7 +64,9 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     const removal = removedAt > 0 ? `; it was removed at ${formatTime(removedAt)}` : "";
     const isGone =
       removedAt > 0 && clusters.every(({ state }) => state === "reachable" || state === "unread");
-    const answer = isGone ? `${subject} is no longer served` : common.answer;
+    const isStatic = facts.some((cluster) => cluster.hasStaticRecords(host));
+    const unknown = isGone ? `${subject} is no longer served` : common.answer;
+    const answer = isStatic ? `${subject} has no Gslb` : unknown;
     return { ...common, answer, reason: reason + removal, problems: [], knownHosts };
   }
   const differences = differenceProblems([row]);

@@ -17,6 +17,6 @@ export function overBudgetHint(objects: readonly OverBudgetObject[] = []): strin
     );
   if (names.length === 0) return undefined;
   // The published list is limited, so the number of the others is unknown.
-  const shown = names.slice(0, objectsMax).join(", ") + (names.length > objectsMax ? " and others" : "");
+  const shown = names.slice(0, objectsMax).join(" or ") + (names.length > objectsMax ? " or others" : "");
   return `it may belong to an object that exceeds the memory budget: ${shown} (shrink it, or raise the limit that "meridian status" names)`;
 }

@@ -197,6 +197,7 @@ test("explain names the DNSEndpoint that has a name, and status gives the remedy
   const reader = await view();
   const reason = async (label: string) => (await fleet.complete(reader.host(`${label}.${zone}`))).reason;
   assert.equal(await reason("z0"), "this name has static records in DNSEndpoint demo/z");
+  assert.equal((await fleet.complete(reader.host(`z0.${zone}`))).answer, `z0.${zone} has no Gslb`);
   assert.match(await reason("a399"), /DNSEndpoint demo\/a \(which exceeds the memory budget/);
   assert.equal(
     reader.fleet().problems.find((problem) => problem.reason === "OverBudget")?.remedy,
