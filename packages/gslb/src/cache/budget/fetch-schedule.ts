@@ -36,7 +36,7 @@ export class FetchSchedule {
     return undefined;
   }
 
-  /** A failed list is retried with the next fetch. A failed request by name causes no list, which would add to an overload. */
+  /** A failed list is retried with the next fetch. A failed request by name keeps the list backoff, to spare an overloaded API server. */
   fail(nowMs: number, { wasList }: { readonly wasList: boolean }): void {
     this.#nextFetchAtMs = nowMs + fetchIntervalMs;
     if (wasList) this.#nextListAtMs = this.#nextFetchAtMs;
