@@ -206,6 +206,7 @@ function planAll(
   const snapshots = new SnapshotBuilder(clock, {
     cache: {
       endpoints: { lister: { get: () => undefined } },
+      gslbs: { lister: gslbs },
       backend: (service) => objects.backend(service),
     },
     views: { of: () => [] },

@@ -200,6 +200,8 @@ export interface GslbSnapshot {
   readonly stored: readonly DnsEndpointRecord[] | undefined;
   /** Set if the DNSEndpoint cannot be written because another owner controls it. */
   readonly endpointProblem?: EndpointProblem | undefined;
+  /** See `staticRecordsIn`. Default: there are none. */
+  readonly staticRecords?: readonly DnsEndpointRecord[];
   /** The API server's error if it rejected the DNSEndpoint. The records are still served. */
   readonly endpointRefusal?: string | undefined;
   /** Why some hosts or addresses have been left out of `reference` and `exposed`. */

@@ -15,7 +15,7 @@ import { withAliases, withConditions, type ConditionOutcome } from "./conditions
 import { gslbConditions, missingGslbGraceEnd } from "./conditions/gslb-conditions.ts";
 import { policyDifference, type PolicyDifference } from "./conditions/policies-agree.ts";
 import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
-import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
+import type { BackendState, EndpointProblem, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import { healthHistory } from "./health/health-labels.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
@@ -23,11 +23,12 @@ import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs } from "./plan-host.ts";
 import { SharedValues } from "./shared-values.ts";
+import { overwriteProblem } from "./static-records.ts";
 import { answeredClusters } from "./strategy.ts";
 
 /** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
-  /** All records of the DNSEndpoint. `undefined` if none is needed, or another owner controls it. */
+  /** All records of the DNSEndpoint. `undefined` if none is needed, or the Gslb may not write it. */
   readonly records: readonly DnsEndpointRecord[] | undefined;
   readonly status: GslbStatus;
   /** Milliseconds until the Gslb must be planned again, because a peer's targets, a drain or a delay expire. */
@@ -116,8 +117,7 @@ export function* planInSteps(
     yield;
   }
 
-  const isNothing = records.length === 0 && snapshot.stored === undefined;
-  const written = isNothing || snapshot.endpointProblem !== undefined ? undefined : records;
+  const { written, endpointProblem } = endpointWrite(snapshot, records, policy);
   const exposed = [...new Set(hosts.map(({ host }) => exposedOf(snapshot, host)))];
   if (exposed.length === 0) exposed.push(snapshot.exposed);
   const difference = yield* policyDifference(policy.policy, hosts, {
@@ -127,7 +127,7 @@ export function* planInSteps(
   });
   yield;
   const conditions = yield* gslbConditions({
-    snapshot,
+    snapshot: endpointProblem === snapshot.endpointProblem ? snapshot : { ...snapshot, endpointProblem },
     exposed,
     policy,
     hosts,
@@ -138,8 +138,7 @@ export function* planInSteps(
   });
   const kept = keptConditions(snapshot, { policy, hosts }, conditions);
   yield;
-  // No records are served if another owner controls the DNSEndpoint.
-  const healthy = snapshot.endpointProblem === undefined ? yield* healthyRecords(records, snapshot) : {};
+  const healthy = written === undefined ? {} : yield* healthyRecords(written, snapshot);
   const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
   const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, shared);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
@@ -178,6 +177,22 @@ export function* planInSteps(
     ...(refusals.length > 0 && { recordRefusals: new Map(refusals) }),
     ...(difference && { policyDifference: difference }),
   };
+}
+
+/** The records to write and serve, if there are any and the DNSEndpoint is free for them. */
+function endpointWrite(
+  { gslb, stored, endpointProblem, staticRecords = [] }: GslbSnapshot,
+  records: readonly DnsEndpointRecord[],
+  { policy }: ParsedPolicy,
+): { readonly written?: readonly DnsEndpointRecord[]; readonly endpointProblem?: EndpointProblem } {
+  if (endpointProblem !== undefined) return { endpointProblem };
+  if (records.length === 0 && stored === undefined) return {};
+  // A Gslb that cannot answer yet has nothing to replace them with.
+  if (staticRecords.length > 0 && (records.length === 0 || policy === undefined)) return {};
+  const message = overwriteProblem(gslb, staticRecords, records);
+  return message === undefined
+    ? { written: records }
+    : { endpointProblem: { reason: "DNSEndpointNotOwned", message } };
 }
 
 /**

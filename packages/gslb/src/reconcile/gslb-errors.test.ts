@@ -163,8 +163,8 @@ const entry = (label: string, recordType: string, target: string) => ({
   targets: [target],
 });
 
-/** Creates the Gslb `app` after a DNSEndpoint of that name, which has no owner. */
-async function startBeside(endpoints: readonly object[]) {
+/** Has helpers for the Gslb `app` and a DNSEndpoint of that name, which has no owner. */
+function openWithStatic() {
   const fixture = createGslbFixture();
   const ref = { namespace: "demo", name: "app" };
   const put = (records: readonly object[]) =>
@@ -174,10 +174,6 @@ async function startBeside(endpoints: readonly object[]) {
       metadata: { ...ref, labels: { "k8gb.io/dnstype": "local" } },
       spec: { endpoints: records },
     } as KubeObject);
-  put(endpoints);
-  fixture.truth.put(gslb("app", { type: "roundRobin" }));
-  await fixture.start();
-  await fixture.clock.advance(5_000);
   return {
     fixture,
     put,
@@ -185,6 +181,15 @@ async function startBeside(endpoints: readonly object[]) {
     programmed: () =>
       findCondition(fixture.truth.get<Gslb>(gslbType, ref)!.status?.conditions, "Programmed")!,
   };
+}
+
+async function startBeside(endpoints: readonly object[], app = gslb("app", { type: "roundRobin" })) {
+  const opened = openWithStatic();
+  opened.put(endpoints);
+  opened.fixture.truth.put(app);
+  await opened.fixture.start();
+  await opened.fixture.clock.advance(5_000);
+  return opened;
 }
 
 for (const lost of [entry("static", "A", "192.0.2.9"), entry("app", "MX", "10 mail.example.net")])
@@ -214,5 +219,52 @@ test("a new Gslb adopts a DNSEndpoint with generated records and its hosts' addr
   put([entry("static", "A", "192.0.2.9")]);
   await fixture.clock.advance(5_000);
   assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
+  await fixture.close();
+});
+
+for (const [problem, spec] of Object.entries({
+  "an invalid strategy": gslb("app", { type: "Invalid" }).spec,
+  "a missing Ingress": {
+    strategy: { type: "roundRobin" },
+    resourceRef: { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "missing" },
+  },
+  "a host outside the zones": {
+    strategy: { type: "roundRobin" },
+    ingress: { rules: [{ host: "app.example.org" }] },
+  },
+}))
+  test(`a new Gslb with ${problem} leaves its host's static address`, async () => {
+    const dnsName = problem.includes("outside") ? "app.example.org" : "app.cloud.example.com";
+    const records = [{ ...entry("app", "A", "192.0.2.9"), dnsName }];
+    const { fixture, endpoint, programmed } = await startBeside(records, {
+      ...gslb("app", {}),
+      spec,
+    } as Gslb);
+    assert.deepEqual([endpoint().spec?.endpoints, programmed().reason], [records, "NothingToPublish"]);
+    await fixture.close();
+  });
+
+test("static records that are created between a Gslb's plan and its first write are kept", async () => {
+  const { fixture, put, endpoint, programmed } = openWithStatic();
+  const records = [entry("static", "A", "192.0.2.9")];
+  await fixture.start();
+  fixture.truth.put(gslb("app", { type: "roundRobin" }));
+  await fixture.clock.advance(100);
+  put(records);
+  await fixture.clock.advance(20_000);
+  assert.deepEqual([endpoint().spec?.endpoints, programmed().reason], [records, "DNSEndpointNotOwned"]);
+  await fixture.close();
+});
+
+test("static records that the cache lacks are kept", async () => {
+  const { fixture, put, endpoint } = openWithStatic();
+  const records = [entry("static", "A", "192.0.2.9")];
+  put(records);
+  await fixture.start();
+  fixture.cache.endpoints.evict("demo/app");
+  fixture.truth.put(gslb("app", { type: "roundRobin" }));
+  await fixture.clock.advance(20_000);
+  assert.deepEqual(endpoint().spec?.endpoints, records);
+  assert.ok(fixture.logged.some(({ fields }) => /has the static record/.test(String(fields["error"]))));
   await fixture.close();
 });

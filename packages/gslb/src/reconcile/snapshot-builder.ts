@@ -10,6 +10,7 @@ import type {
 } from "../decide/gslb-snapshot.ts";
 import { storedHosts, type StoredHost } from "../decide/host-records.ts";
 import type { AnswerInputs } from "../decide/plan-host.ts";
+import { staticRecordsIn } from "../decide/static-records.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
@@ -21,11 +22,11 @@ import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { lastAddresses } from "../resources/status-limits.ts";
-import { adoptionProblem, endpointProblem } from "../status/desired-dns-endpoint.ts";
+import { endpointProblem } from "../status/desired-dns-endpoint.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 export interface SnapshotSources {
-  readonly cache: Pick<EndpointCache, "endpoints"> & Pick<ClusterCache, "backend">;
+  readonly cache: EndpointCache & Pick<ClusterCache, "backend">;
   readonly views: Pick<PeerViews, "of">;
   readonly fleet?: GslbSnapshot["fleet"];
   readonly hostState?: GslbSnapshot["hostState"];
@@ -79,13 +80,11 @@ export class SnapshotBuilder {
     const sources = this.#sources;
     const { claims } = state;
     const key = objectKey(gslb.metadata);
-    const { reference } = state;
     const endpoint = sources.cache.endpoints.lister.get(key);
-    const problem =
-      endpointProblem(endpoint, gslb) ??
-      adoptionProblem(endpoint, gslb, reference.kind === "resolved" ? reference.servers : []);
+    const problem = endpointProblem(endpoint, gslb);
     const exposed = this.#exposed({ gslb, resolved }, state);
     const lastKnown = lastAddresses(gslb.status);
+    const { reference } = state;
     return {
       gslb,
       geoTag: sources.geoTag,
@@ -108,6 +107,7 @@ export class SnapshotBuilder {
       stored: state.stored,
       endpointProblem:
         problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
+      staticRecords: staticRecordsIn(endpoint, () => sources.cache.gslbs.lister.get(key)),
       endpointRefusal: state.endpointRefusal,
       recordRefusals: sources.recordRefusals?.(key),
       aliasRefusals: sources.aliasRefusals?.(key),

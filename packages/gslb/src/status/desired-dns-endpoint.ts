@@ -1,15 +1,9 @@
-import { controllerOf, deepEqual, findCondition, objectKey, ownerReferenceTo } from "@meridian/kube";
-import { canonicalName } from "../names/dns-name.ts";
-import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
+import { controllerOf, deepEqual, ownerReferenceTo } from "@meridian/kube";
 import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating, isLegacy, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
-import { shortenMiddle } from "../text/short-text.ts";
-
-/** The record types that a Gslb writes for its hosts. */
-const answerTypes: ReadonlySet<string> = new Set(["A", "AAAA", "CNAME"]);
 
 /** The DNSEndpoint of a Gslb. It has the Gslb's name and is garbage collected with it. */
 export function desiredEndpoint(gslb: Gslb, records: readonly DnsEndpointRecord[]): DnsEndpoint {
@@ -80,28 +74,4 @@ export function endpointProblem(stored: DnsEndpoint | undefined, gslb: Gslb): st
   if (isGslbReference(controller) && controller.name === name && isLegacy(controller) === isLegacy(gslb))
     return `DNSEndpoint ${namespace}/${name} is controlled by a deleted Gslb of the same name; wait until it is garbage collected, or delete it`;
   return `DNSEndpoint ${namespace}/${name} is controlled by ${controller.kind} ${controller.name}; delete it or rename the Gslb`;
-}
-
-/**
- * Why a Gslb may not adopt a DNSEndpoint without a controller: it would delete a static record, and not only replace its own
- * hosts' addresses. Generated records, as in a restored backup, have a `strategy` label or a `localtargets-` name.
- */
-export function adoptionProblem(
-  stored: DnsEndpoint | undefined,
-  gslb: Gslb,
-  servers: readonly { readonly host?: string }[],
-): string | undefined {
-  if (stored === undefined || controllerOf(stored) !== undefined) return undefined;
-  // Replacing the DNSEndpoint of a served Gslb must not stop its failovers.
-  if (findCondition(gslb.status?.conditions, "Programmed")?.status === "True") return undefined;
-  const hosts = new Set(servers.map(({ host = "" }) => canonicalName(host)));
-  const lost = stored.spec?.endpoints?.find(({ dnsName = "", recordType = "A", labels }) => {
-    const name = canonicalName(dnsName);
-    const isGenerated = labels?.["strategy"] !== undefined || isLocalTargetsName(name);
-    const isReplaced = hosts.has(name) && answerTypes.has(recordType.toUpperCase());
-    return name !== "" && !isGenerated && !isReplaced;
-  });
-  if (lost === undefined) return undefined;
-  const record = shortenMiddle(`${lost.dnsName} ${lost.recordType ?? "A"}`);
-  return `DNSEndpoint ${objectKey(stored.metadata)} has the static record ${record}, which this Gslb would overwrite; move its records to a DNSEndpoint with another name, or rename the Gslb`;
 }

@@ -5,12 +5,14 @@ import { backgroundClock } from "@meridian/runtime/internal";
 import type { PlanChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
+import { overwriteProblem, staticRecordsIn } from "../decide/static-records.ts";
+import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { shortText } from "../text/short-text.ts";
 import { isTooLarge } from "../text/stored-messages.ts";
-import { desiredEndpoint, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
+import { desiredEndpoint, endpointProblem, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
@@ -197,7 +199,7 @@ export class GslbWriter {
       await traced(span.child("SaveDNSEndpoint"), () =>
         this.#endpoints.write({
           desired: desiredEndpoint(gslb, records),
-          mutate: (current) => withRecords(current, gslb, records),
+          mutate: (current) => withRecordsIfFree(current, gslb, records),
           current: stored,
           decisions: recordDecisions(planned),
           signal,
@@ -229,6 +231,18 @@ export class GslbWriter {
       await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords } }, signal);
     }
   }
+}
+
+/** Repeats the plan's checks, because the cache may have lacked this version. Throws, so that no status reports a write. */
+function withRecordsIfFree(
+  current: DnsEndpoint,
+  gslb: Gslb,
+  records: readonly DnsEndpointRecord[],
+): DnsEndpoint {
+  const staticRecords = staticRecordsIn(current, () => gslb);
+  const problem = endpointProblem(current, gslb) ?? overwriteProblem(gslb, staticRecords, records);
+  if (problem !== undefined) throw new Error(problem);
+  return withRecords(current, gslb, records);
 }
 
 function isSameSpec(a: Gslb, b: Gslb): boolean {
