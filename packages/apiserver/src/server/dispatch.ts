@@ -1,4 +1,10 @@
-import { methodNotAllowed, methodNotAllowedHere, StatusError, unknownPath } from "@meridian/kube";
+import {
+  formatFieldSelector,
+  methodNotAllowed,
+  methodNotAllowedHere,
+  StatusError,
+  unknownPath,
+} from "@meridian/kube";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import { requireAccess } from "../access/access-control.ts";
 import type { UserInfo } from "../access/identity.ts";
@@ -179,6 +185,10 @@ function checkScope(resource: ServedResource, path: ApiRequest["path"], verb: st
 /** Rewrites a legacy `/api/v1/watch/pods/x` as a watch of the collection with a field selector for the name. */
 function withoutWatchPrefix(path: ApiRequest["path"], query: URLSearchParams): ApiRequest["path"] {
   const { name, ...collection } = path;
-  if (name !== undefined) query.set("fieldSelector", `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`);
+  if (name !== undefined)
+    query.set(
+      "fieldSelector",
+      formatFieldSelector({ requirements: [{ field: "metadata.name", operator: "=", value: name }] }),
+    );
   return { ...collection, watchPrefix: false };
 }

@@ -1,4 +1,4 @@
-import { parseObjectKey, StatusError, type KubeObject } from "@meridian/kube";
+import { formatFieldSelector, parseObjectKey, StatusError, type KubeObject } from "@meridian/kube";
 import { messageOf, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { SelectionOptions } from "../client/requests.ts";
@@ -411,7 +411,9 @@ const incompleteStream = (why: string): ControllerError =>
 function narrowedTo(key: string, selection: SelectionOptions): SelectionOptions | undefined {
   const { namespace, name } = parseObjectKey(key);
   if (selection.namespace && selection.namespace !== namespace) return undefined;
-  const byName = `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`;
+  const byName = formatFieldSelector({
+    requirements: [{ field: "metadata.name", operator: "=", value: name }],
+  });
   const { fieldSelector } = selection;
   return { ...selection, namespace, fieldSelector: fieldSelector ? `${fieldSelector},${byName}` : byName };
 }
