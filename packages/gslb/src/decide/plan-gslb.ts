@@ -127,12 +127,13 @@ export function* planInSteps(
   });
   yield;
   const conditions = yield* gslbConditions({
-    snapshot: endpointProblem === snapshot.endpointProblem ? snapshot : { ...snapshot, endpointProblem },
+    snapshot,
     exposed,
     policy,
     hosts,
     refused,
     records: written,
+    endpointProblem,
     hostCount: servers.length,
     policyDifference: difference,
   });
@@ -187,7 +188,7 @@ function endpointWrite(
 ): { readonly written?: readonly DnsEndpointRecord[]; readonly endpointProblem?: EndpointProblem } {
   if (endpointProblem !== undefined) return { endpointProblem };
   if (records.length === 0 && stored === undefined) return {};
-  // A Gslb that cannot answer yet has nothing to replace them with.
+  // Static records stay until the Gslb has a valid spec and records to replace them with.
   if (staticRecords.length > 0 && (records.length === 0 || policy === undefined)) return {};
   const message = overwriteProblem(gslb, staticRecords, records);
   return message === undefined

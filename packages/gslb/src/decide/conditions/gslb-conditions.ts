@@ -18,7 +18,7 @@ import {
   type GslbPolicy,
   type ParsedPolicy,
 } from "../gslb-policy.ts";
-import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
+import type { EndpointProblem, ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { MinReady } from "../health/health.ts";
 import { isBlockedByUnverifiable, type HostPlan, type RefusedHost } from "../host-plan.ts";
 import { peerHasGslb, outageReportAt } from "../peer-view.ts";
@@ -40,6 +40,7 @@ export interface ConditionFacts {
   readonly exposed: readonly ExposedOutcome[];
   /** What is written to the DNSEndpoint, if anything. */
   readonly records: readonly DnsEndpointRecord[] | undefined;
+  readonly endpointProblem: EndpointProblem | undefined;
   /** How many hosts the reference names. */
   readonly hostCount: number;
   readonly policyDifference?: PolicyDifference | undefined;
@@ -330,8 +331,8 @@ function unusedInternalAnswers(
       };
 }
 
-function programmed({ snapshot, records, hosts }: ConditionFacts): ConditionOutcome {
-  if (snapshot.endpointProblem !== undefined) return outcome("Programmed", "False", snapshot.endpointProblem);
+function programmed({ snapshot, records, endpointProblem, hosts }: ConditionFacts): ConditionOutcome {
+  if (endpointProblem !== undefined) return outcome("Programmed", "False", endpointProblem);
   const { recordRefusals = [] } = snapshot;
   if (recordRefusals.length > 0) {
     const message = joinMessages(recordRefusals.map((refusal) => refusal.message));
