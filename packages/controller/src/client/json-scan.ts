@@ -73,3 +73,28 @@ export function isText(bytes: Uint8Array, from: number, text: Uint8Array): boole
   for (let at = 0; at < text.length; at++) if (bytes[from + at] !== text[at]) return false;
   return true;
 }
+
+interface Member {
+  /** The end of the previous member, or the offset just inside the opening brace. */
+  readonly start: number;
+  readonly isFirst: boolean;
+  readonly value: number;
+}
+
+/**
+ * Finds a member of an object, starting just inside its opening brace. Returns `undefined` for unexpected input.
+ *
+ * @param name the key and its closing quote
+ */
+export function memberOf(bytes: Uint8Array, from: number, name: Uint8Array): Member | "none" | undefined {
+  for (let at = from; ;) {
+    const key = skipToKey(bytes, at);
+    if (key === noKey) return "none";
+    const keyEnd = key === unsure ? unsure : endOfPlainText(bytes, key);
+    const value = keyEnd === unsure ? unsure : skipToValue(bytes, keyEnd);
+    if (value === unsure) return undefined;
+    if (isText(bytes, key, name)) return { start: at, isFirst: at === from, value };
+    at = skipValue(bytes, value);
+    if (at === unsure) return undefined;
+  }
+}

@@ -195,7 +195,7 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     if (filter === undefined) return true;
     let isAdmitted = true;
     try {
-      isAdmitted = filter.admits(object[read](), object.encoded);
+      isAdmitted = filter.admits(object.decodeForEvent(read), object.encoded);
     } catch (error) {
       // Damaged bytes fail the request, so that they are fetched again. One odd object must not.
       if (error instanceof ControllerError && error.code === "MalformedResponse") {

@@ -353,9 +353,9 @@ export class HandlerListener<T> implements HandlerRegistration {
    * so of the many changes from a relist only the first are memoized.
    */
   #decodeNew(object: RawObject<T>): T {
-    if (this.#memoizedBytes > largeObjectBytes) return object.decodeOnce();
+    if (this.#memoizedBytes > largeObjectBytes) return object.decodeForEvent("decodeOnce");
     this.#memoizedBytes += object.length;
-    return object.decode();
+    return object.decodeForEvent("decode");
   }
 
   /** Decodes only if the handler has the method. */
@@ -364,7 +364,9 @@ export class HandlerListener<T> implements HandlerRegistration {
     switch (call.event) {
       case "add": {
         const { object, initial } = call;
-        return handler.onAdd?.(initial ? object.decodeOnce() : this.#decodeNew(object), { initial });
+        return handler.onAdd?.(initial ? object.decodeForEvent("decodeOnce") : this.#decodeNew(object), {
+          initial,
+        });
       }
       case "update": {
         const { old, object, resync } = call;
@@ -378,11 +380,12 @@ export class HandlerListener<T> implements HandlerRegistration {
 
 /** Decodes a replaced or deleted version. A large one is decoded once for all handlers. */
 function decodePast<T>(object: RawObject<T>): T {
-  return isLarge(object) ? object.decode() : object.decodeOnce();
+  return object.decodeForEvent(object.length > largeObjectBytes ? "decode" : "decodeOnce");
 }
 
+/** Whether decoding the object for a handler takes long. */
 function isLarge(object: RawObject<unknown> | undefined): boolean {
-  return object !== undefined && object.length > largeObjectBytes;
+  return object !== undefined && object.length > largeObjectBytes && !object.omitsSpec;
 }
 
 function initialPending<T>(after: RawObject<T>): Pending<T> {

@@ -377,6 +377,49 @@ test("with decodeAhead, a large object arrives in order, frozen and transformed,
   assert.equal(large.metadata.managedFields, undefined);
 });
 
+test("with omitSpecAboveBytes, only the lister decodes the spec of a large object", async (context) => {
+  const seen: string[] = [];
+  const see = (by: string, ...objects: object[]): true => {
+    seen.push(`${by} ${objects.map((object) => ("spec" in object ? "whole" : "without spec"))}`);
+    return true;
+  };
+  const { apiServer, informer, start, pass } = await informerHarness({
+    omitSpecAboveBytes: 1_000,
+    filter: { admits: (object) => see("filter", object), onDelete() {}, onListed() {} },
+  });
+  informer.addSummaries("summary", (object) => see("index", object));
+  informer.addHandler({
+    onAdd: (object) => void see("add", object),
+    onUpdate: (old, object) => void see("update", old, object),
+    onDelete: (object) => void see("delete", object),
+  });
+  const put = async (length: number): Promise<string[]> => {
+    const object = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name: "a" } };
+    apiServer.api.put({ ...object, spec: { text: "x".repeat(length) } } as ConfigMap);
+    await pass(1000);
+    return seen.splice(0);
+  };
+  const parse = context.mock.method(JSON, "parse");
+  await put(5_000);
+  start();
+  await pass(1000);
+  assert.deepEqual(seen.splice(0), ["filter without spec", "index without spec", "add without spec"]);
+  assert.deepEqual(await put(10), ["filter whole", "index whole", "update without spec,whole"]);
+  assert.deepEqual(await put(6_000), [
+    "filter without spec",
+    "index without spec",
+    "update whole,without spec",
+  ]);
+  const longest = Math.max(...parse.mock.calls.map((call) => call.arguments[0].length));
+  assert.ok(longest < 1_000, `${longest} characters were parsed`);
+
+  const whole = informer.lister.get("n/a");
+  apiServer.remove("a");
+  await pass(1000);
+  assert.deepEqual(seen, ["delete without spec"]);
+  assert.deepEqual(Reflect.get(whole!, "spec"), { text: "x".repeat(6_000) });
+});
+
 test("a paused iteration of the encoded objects returns them as they were when it began", async () => {
   const { apiServer, informer, start, pass } = await informerHarness();
   for (const name of ["a", "b", "c"]) apiServer.put(name, { v: "1" });

@@ -95,6 +95,11 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    */
   readonly decodeAhead?: boolean;
   /**
+   * The filter, indexes and handlers get a larger JSON object without its `spec`, so that its events cost little. `lister`
+   * still returns whole objects. Use it instead of `decodeAhead` if they need only metadata and status. Default: no limit.
+   */
+  readonly omitSpecAboveBytes?: number;
+  /**
    * Truncates the maps in a JSON object's `metadata` and `spec` before it is decoded, and may empty its `managedFields`.
    * `truncatedMapOf` identifies such an object, and `client.update` rejects it. Default: no limit.
    */
@@ -194,6 +199,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
     this.#cache = new RawCache<T>({
       type,
       transform: options.transform,
+      omitSpecAboveBytes: options.omitSpecAboveBytes,
       onTransformError: (error, about) => this.#report("transform failed", error, about),
       onIndexError: (error, about) => this.#report("index function failed", error, about),
       onMalformed: (error, object) => {

@@ -1,14 +1,5 @@
 import { metadataOf, type KubeObject, type ObjectLike } from "@meridian/kube";
-import {
-  endOfPlainText,
-  isText,
-  isWhiteSpace,
-  noKey,
-  skipToKey,
-  skipToValue,
-  skipValue,
-  unsure,
-} from "../client/json-scan.ts";
+import { isWhiteSpace, memberOf, skipValue, unsure } from "../client/json-scan.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
 
 /**
@@ -69,24 +60,4 @@ function managedFieldsOf({
   if (end === unsure) return undefined;
   if (member.isFirst) while (isWhiteSpace(bytes[end] as number) || bytes[end] === comma) end++;
   return { start: member.start, end };
-}
-
-interface Member {
-  /** The end of the previous member, or the offset just inside the opening brace. */
-  readonly start: number;
-  readonly isFirst: boolean;
-  readonly value: number;
-}
-
-function memberOf(bytes: Buffer, from: number, name: Uint8Array): Member | "none" | undefined {
-  for (let at = from; ;) {
-    const key = skipToKey(bytes, at);
-    if (key === noKey) return "none";
-    const keyEnd = key === unsure ? unsure : endOfPlainText(bytes, key);
-    const value = keyEnd === unsure ? unsure : skipToValue(bytes, keyEnd);
-    if (value === unsure) return undefined;
-    if (isText(bytes, key, name)) return { start: at, isFirst: at === from, value };
-    at = skipValue(bytes, value);
-    if (at === unsure) return undefined;
-  }
 }

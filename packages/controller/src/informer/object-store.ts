@@ -117,7 +117,7 @@ export class ObjectStore<T> implements Lister<T> {
   put(key: string, object: RawObject<T>, read: DecodeMethod = "decodeOnce"): void {
     this.#objects.set(key, object);
     this.#namespaces?.put(key, key);
-    this.#update(this.#views, key, () => object[read]());
+    this.#update(this.#views, key, () => object.decodeForEvent(read));
   }
 
   delete(key: string): void {
@@ -133,7 +133,8 @@ export class ObjectStore<T> implements Lister<T> {
 
   #fill(views: readonly View<T>[]): void {
     // A memoized object stays in memory until the current job ends, and here that would be all of them.
-    for (const [key, object] of this.#objects) this.#update(views, key, () => object.decodeOnce());
+    for (const [key, object] of this.#objects)
+      this.#update(views, key, () => object.decodeForEvent("decodeOnce"));
   }
 
   #update(views: readonly View<T>[], key: string, decode: () => T): void {

@@ -10,14 +10,13 @@ import { compactVersion, readingOf, type ObjectReading } from "../client/object-
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore, type OnIndexError } from "./object-store.ts";
 import { SlabArena } from "./slab-arena.ts";
-import type { CompleteObject, DecodeMethod, OnMalformed, RawObject } from "./raw-object.ts";
+import type { CompleteObject, DecodeMethod, Decoding, RawObject } from "./raw-object.ts";
 
-export interface RawCacheOptions<T> {
+export interface RawCacheOptions<T> extends Omit<Decoding, "complete"> {
   readonly type: ResourceType;
   readonly transform: ((object: T) => T) | undefined;
   readonly onTransformError: (error: unknown, about: { readonly key: string }) => void;
   readonly onIndexError: OnIndexError;
-  readonly onMalformed?: OnMalformed;
 }
 
 /** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
@@ -31,7 +30,8 @@ export class RawCache<T extends ObjectLike> {
   constructor(options: RawCacheOptions<T>) {
     this.#options = options;
     this.#complete = completeObject(options.type);
-    this.#arena = new SlabArena<T>(this.#complete, options.onMalformed);
+    const { onMalformed, omitSpecAboveBytes } = options;
+    this.#arena = new SlabArena<T>(this.#complete, { onMalformed, omitSpecAboveBytes });
     this.store = new ObjectStore<T>(options.onIndexError);
   }
 

@@ -5,12 +5,12 @@ import { ObjectReader } from "../client/object-reader.ts";
 import { SlabArena } from "./slab-arena.ts";
 import { freezeTree, type RawObject } from "./raw-object.ts";
 
-function rawObject(text: string): RawObject<KubeObject> {
+function rawObject(text: string, omitSpecAboveBytes?: number): RawObject<KubeObject> {
   const bytes = Buffer.from(text);
   const span = { octets: bytes, start: 0, end: bytes.length, ascii: bytes.length === text.length };
   const reading = new ObjectReader({ namespaced: true, kind: "Pod" }).read(span);
   assert.ok(reading !== undefined);
-  return new SlabArena<KubeObject>((value) => value).put(reading, reading.key);
+  return new SlabArena<KubeObject>((value) => value, { omitSpecAboveBytes }).put(reading, reading.key);
 }
 
 const metadata = `"name":"a","namespace":"n","uid":"u","resourceVersion":"5"`;
@@ -34,6 +34,23 @@ test("an object with conflicting duplicate identity fields fails to decode", () 
   ];
   for (const text of hostile) {
     assert.throws(() => rawObject(text).decode(), { code: "MalformedResponse" }, text);
+  }
+});
+
+test("an event omits only the top-level spec, however the JSON is written", () => {
+  const status = `"status":{"spec":"é"}`;
+  for (const members of [
+    `"spec":{"a":["}\\"",{"spec":1}]},${status}`,
+    `${status} , "spec" : "é" `,
+    `"sp\\u0065c":{"a":1},${status}`,
+    `"special":1,"spec":null,${status}`,
+    status,
+  ]) {
+    const text = `{"kind":"Pod","metadata":{${metadata}},${members}}`;
+    const { spec: _, ...expected } = JSON.parse(text);
+    const object = rawObject(text, 0);
+    assert.deepEqual(object.decodeForEvent("decode"), expected, text);
+    assert.deepEqual(object.decode(), JSON.parse(text), text);
   }
 });
 

@@ -1,18 +1,26 @@
 import { freeze, objectKey, type ObjectMeta } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
+import { memberOf, skipValue, unsure } from "../client/json-scan.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 
 /** An append-only buffer of encoded objects. */
 export interface Slab {
   readonly bytes: Buffer;
   readonly objects: RawObject<unknown>[];
-  readonly complete: CompleteObject;
-  readonly onMalformed?: OnMalformed | undefined;
+  readonly decoding: Decoding;
   /** Bytes written so far. */
   filled: number;
   /** Bytes of objects that are still referenced. */
   live: number;
+}
+
+/** How the objects of one cache are decoded. */
+export interface Decoding {
+  readonly complete: CompleteObject;
+  readonly onMalformed?: OnMalformed | undefined;
+  /** See `InformerOptions.omitSpecAboveBytes`. */
+  readonly omitSpecAboveBytes?: number | undefined;
 }
 
 /** Fills in the `apiVersion` and `kind` that list items omit, and returns the object. */
@@ -26,6 +34,9 @@ export type DecodeMethod = "decode" | "decodeOnce";
 
 /** Objects whose bytes are invalid JSON. A set, because a field would enlarge every object. */
 const malformed = new WeakSet<RawObject<unknown>>();
+/** The memoized results of `decodeForEvent` that have no spec. */
+const withoutSpec = new WeakMap<RawObject<unknown>, WeakRef<object>>();
+const specName = Buffer.from('spec"');
 
 /**
  * One version of an object, stored as the bytes that the server sent, which take a fraction of the decoded size. It is
@@ -87,9 +98,33 @@ export class RawObject<T> {
    * expensive when many objects are decoded at once.
    */
   decodeOnce(): T {
-    const known = this.memoized;
-    if (known !== undefined) return known;
-    const value = this.slab.complete(this.#parse()) as { readonly metadata?: ObjectMeta | null };
+    return this.memoized ?? this.#finish(this.#parse(this.slab.bytes, this.at, this.at + this.length));
+  }
+
+  /** Whether this is a JSON object, as opposed to protobuf. */
+  get isJson(): boolean {
+    return this.slab.bytes[this.at] === "{".charCodeAt(0);
+  }
+
+  /** Whether `decodeForEvent` leaves out the spec. */
+  get omitsSpec(): boolean {
+    return this.length > (this.slab.decoding.omitSpecAboveBytes ?? Infinity) && this.isJson;
+  }
+
+  /** Decodes the object for a filter, an index or a handler. */
+  decodeForEvent(read: DecodeMethod): T {
+    if (!this.omitsSpec) return this[read]();
+    const known = withoutSpec.get(this)?.deref();
+    if (known !== undefined) return known as T;
+    const json = withNullSpec(this.slab.bytes.subarray(this.at, this.at + this.length));
+    const { spec: _, ...rest } = this.#parse(json, 0, json.length) as { readonly spec?: unknown };
+    const value = this.#finish(rest);
+    if (read === "decode") withoutSpec.set(this, new WeakRef(value as object));
+    return value;
+  }
+
+  #finish(parsed: unknown): T {
+    const value = this.slab.decoding.complete(parsed) as { readonly metadata?: ObjectMeta | null };
     // With duplicate fields, the scanner takes the first and JSON.parse the last. Never confuse two objects.
     const differing = this.#differingField(value.metadata ?? {});
     if (differing !== undefined) {
@@ -99,16 +134,16 @@ export class RawObject<T> {
     return freezeTree(value) as T;
   }
 
-  #parse(): unknown {
+  #parse(bytes: Buffer, start: number, end: number): unknown {
     try {
-      return this.#format.decode(this.slab.bytes, this.at, this.at + this.length);
+      return this.#format.decode(bytes, start, end);
     } catch (cause) {
       const message = `cannot decode ${this.key}: ${messageOf(cause)}`;
       const error = new ControllerError("MalformedResponse", message, { cause });
       // Only a syntax error is damage in transit. After any other, a relist would bring the same bytes.
       if (cause instanceof Error && cause.cause instanceof SyntaxError && !malformed.has(this)) {
         malformed.add(this);
-        this.slab.onMalformed?.(error, this);
+        this.slab.decoding.onMalformed?.(error, this);
       }
       throw error;
     }
@@ -137,7 +172,9 @@ export class RawObject<T> {
 
   /** Like `remember`, for a value that was parsed from the same JSON. If `decode` would refuse it, it is ignored. */
   rememberParsed(parsed: object): void {
-    const value = freeze(this.slab.complete({ ...parsed }) as { readonly metadata?: ObjectMeta | null });
+    const value = freeze(
+      this.slab.decoding.complete({ ...parsed }) as { readonly metadata?: ObjectMeta | null },
+    );
     if (this.#differingField(value.metadata ?? {}) === undefined) this.remember(value);
   }
 
@@ -161,6 +198,15 @@ export class RawObject<T> {
       !malformed.has(this)
     );
   }
+}
+
+/** Replaces the value of `spec` with null. Unusual JSON is returned unchanged. */
+function withNullSpec(json: Buffer): Buffer {
+  const spec = memberOf(json, 1, specName);
+  if (typeof spec !== "object") return json;
+  const end = skipValue(json, spec.value);
+  if (end === unsure) return json;
+  return Buffer.concat([json.subarray(0, spec.value), Buffer.from("null"), json.subarray(end)]);
 }
 
 interface ByteRange {

@@ -1,5 +1,5 @@
 import type { ObjectReading } from "../client/object-reading.ts";
-import { RawObject, type CompleteObject, type OnMalformed, type Slab } from "./raw-object.ts";
+import { RawObject, type CompleteObject, type Decoding, type Slab } from "./raw-object.ts";
 
 const firstSlabBytes = 8 * 1024;
 const slabBytesMax = 256 * 1024;
@@ -14,8 +14,7 @@ const liveShareMin = 0.75;
  * stored. Emptied slabs are reused, so churn allocates no new memory.
  */
 export class SlabArena<T> {
-  readonly #complete: CompleteObject;
-  readonly #onMalformed: OnMalformed | undefined;
+  readonly #decoding: Decoding;
   /** The slab that is being filled. */
   #open: Slab;
   #bytes = firstSlabBytes;
@@ -24,10 +23,9 @@ export class SlabArena<T> {
   /** Empty slab buffers kept for reuse. */
   readonly #spare: Buffer[] = [];
 
-  constructor(complete: CompleteObject, onMalformed?: OnMalformed) {
-    this.#onMalformed = onMalformed;
-    this.#complete = complete;
-    this.#open = newSlab(Buffer.allocUnsafeSlow(firstSlabBytes), complete, onMalformed);
+  constructor(complete: CompleteObject, options: Omit<Decoding, "complete"> = {}) {
+    this.#decoding = { complete, ...options };
+    this.#open = newSlab(Buffer.allocUnsafeSlow(firstSlabBytes), this.#decoding);
   }
 
   /** Total bytes allocated, including spare slabs. */
@@ -97,20 +95,19 @@ export class SlabArena<T> {
     const bytes = Math.max(length, this.#usualSlabBytes());
     const spare = bytes === slabBytesMax ? this.#spare.pop() : undefined;
     if (spare === undefined) this.#bytes += bytes;
-    this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#complete, this.#onMalformed);
+    this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#decoding);
     if (full.live < full.filled * liveShareMin || full.filled === 0) this.#compact(full);
     return this.#slabFor(length);
   }
 }
 
-const newSlab = (bytes: Buffer, complete: CompleteObject, onMalformed?: OnMalformed): Slab => ({
+const newSlab = (bytes: Buffer, decoding: Decoding): Slab => ({
   bytes,
   objects: [],
-  complete,
-  onMalformed,
+  decoding,
   filled: 0,
   live: 0,
 });
 
 /** The placeholder slab of released objects. */
-const noSlab: Slab = newSlab(Buffer.alloc(0), (value) => value);
+const noSlab: Slab = newSlab(Buffer.alloc(0), { complete: (value) => value });

@@ -38,7 +38,7 @@ export class SlicedDecoder {
 }
 
 function needsDecoding(object: RawObject<unknown>): boolean {
-  const isLargeJson = object.length > largeObjectBytes && object.encoded[0] === "{".charCodeAt(0);
+  const isLargeJson = object.length > largeObjectBytes && object.isJson;
   return isLargeJson && object.holders > 0 && object.memoized === undefined;
 }
 

@@ -5,6 +5,12 @@ import { omitUndefined } from "../resources/omit-undefined.ts";
 
 export const serviceNameLabel = "kubernetes.io/service-name";
 
+/**
+ * All namespaces share one watch for each kind, so the spec of a larger Ingress or route is not decoded when it arrives.
+ * Only the Gslbs that read it decode it, in their namespace's share of the time.
+ */
+export const routeEventBytesMax: number = 16 * 1024;
+
 /** Drops the Service fields that are never read, since clusters have many Services. Never write the result back. */
 export function trimService({ apiVersion, kind, metadata, spec, status }: Service): Service {
   const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy, externalIPs, externalName } =

@@ -1,4 +1,10 @@
-import { dropManagedFields, Informer, type KubeClient, type SourceInformer } from "@meridian/controller";
+import {
+  dropManagedFields,
+  Informer,
+  type InformerOptions,
+  type KubeClient,
+  type SourceInformer,
+} from "@meridian/controller";
 import {
   endpointSliceType,
   ingressType,
@@ -25,7 +31,7 @@ import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/reso
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
-import { trimService, trimEndpointSlice } from "./cache-transforms.ts";
+import { routeEventBytesMax, trimService, trimEndpointSlice } from "./cache-transforms.ts";
 import { GslbsWithGrace } from "./gslbs-with-grace.ts";
 import { ExposureIndex } from "./exposure-index.ts";
 import { LabelIndex } from "./label-index.ts";
@@ -69,9 +75,9 @@ export class ClusterCache implements ReferenceSource {
     const informer = <T extends KubeObject>(
       type: ResourceType<T>,
       transform: (object: T) => T,
-      { secondConnection = false, decodeAhead = false } = {},
+      tuning: Pick<InformerOptions<T>, "secondConnection" | "decodeAhead" | "omitSpecAboveBytes">,
     ): Informer<T> => {
-      const options = { client, type, transform, secondConnection, decodeAhead };
+      const options = { client, type, transform, ...tuning };
       return budget?.informer(options) ?? new Informer<T>(runtime, options);
     };
     this.canonicalGslbs = informer<Gslb>(gslbType, dropManagedFields, { decodeAhead: true });
@@ -86,7 +92,9 @@ export class ClusterCache implements ReferenceSource {
     tasks.signal.addEventListener("abort", () => budget?.stop());
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
     this.endpoints = informer<DnsEndpoint>(dnsEndpointType, dropManagedFields, { decodeAhead: true });
-    this.ingresses = informer<Ingress>(ingressType, dropManagedFields, { decodeAhead: true });
+    this.ingresses = informer<Ingress>(ingressType, dropManagedFields, {
+      omitSpecAboveBytes: routeEventBytesMax,
+    });
     this.services = informer(serviceType, trimService, { decodeAhead: true });
     // A failover starts with one of these events, which must not wait for the status of a large Gslb to arrive.
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });

@@ -16,6 +16,8 @@ import {
   type ResourceType,
 } from "@meridian/kube";
 import type { CacheBudget } from "./budget/cache-budget.ts";
+import { routeEventBytesMax } from "./cache-transforms.ts";
+import { isReferenceKind } from "../references/kinds/reference-kinds.ts";
 import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -102,9 +104,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     const options: InformerOptions<T> = {
       client: this.#options.client,
       type,
-      ...(this.kind.trim === undefined
-        ? { transform: dropManagedFields, decodeAhead: true }
-        : { transform: (object) => dropManagedFields(this.kind.trim!(object)) }),
+      ...decodingOf(this.kind),
       onFailure: (error, { failures }) => {
         const isForbidden = isStatusError(error) && (error.code === 401 || error.code === 403);
         // A new CRD may not be served yet, so a 404 is only conclusive for the core group.
@@ -185,4 +185,13 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     this.#state = state;
     this.#options.onState();
   }
+}
+
+function decodingOf<T extends KubeObject>(
+  kind: ObjectKind<T>,
+): Pick<InformerOptions<T>, "transform" | "decodeAhead" | "omitSpecAboveBytes"> {
+  if (kind.trim !== undefined) return { transform: (object) => dropManagedFields(kind.trim!(object)) };
+  return isReferenceKind(kind)
+    ? { transform: dropManagedFields, omitSpecAboveBytes: routeEventBytesMax }
+    : { transform: dropManagedFields, decodeAhead: true };
 }

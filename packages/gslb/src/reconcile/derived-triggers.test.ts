@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serviceType, type KubeObject, type ResourceType } from "@meridian/kube";
+import { routeEventBytesMax } from "../cache/cache-transforms.ts";
 import { kindName } from "../resources/object-kind.ts";
 import {
   gatewayObjects,
@@ -9,6 +10,7 @@ import {
   type Gateway,
   type Route,
 } from "../resources/gateway-api.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { nodeObjects, type Node } from "../resources/node.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import {
@@ -235,6 +237,25 @@ for (const { name, change: make, reconciles } of changes)
     assert.deepEqual(found, reconciles);
     await fixture.close();
   });
+
+test("every edit of a large route is planned, although its events have no spec", async () => {
+  const fixture = createGslbFixture();
+  fill(fixture);
+  await fixture.start();
+  const matches = [{ path: { type: "PathPrefix", value: `/${"a".repeat(routeEventBytesMax)}` } }];
+  for (const name of ["first", "second"]) {
+    const rules = [{ matches, backendRefs: [{ name: "s", port: 80 }] }];
+    change<Route>(typeOf(httpRouteObjects), "near", { spec: { hostnames: [host(name)], rules } })(fixture);
+    await fixture.clock.advance(5000);
+    const { servers = [] } =
+      fixture.truth.get<Gslb>(gslbType, { name: "near", namespace: "demo" })?.status ?? {};
+    assert.deepEqual(
+      servers.map((server) => server.host),
+      [host(name)],
+    );
+  }
+  await fixture.close();
+});
 
 test("nodes are watched only if a Service needs them, and are trimmed in the cache", async () => {
   const fixture = createGslbFixture();

@@ -6,7 +6,7 @@ import {
   listenerFailure,
 } from "../references/kinds/gateway-api/gateway-status.ts";
 import { hasIssuer } from "../references/certificate-requests.ts";
-import { referenceKinds } from "../references/kinds/reference-kinds.ts";
+import { isReferenceKind, referenceKinds } from "../references/kinds/reference-kinds.ts";
 import { routingAnnotations } from "../references/kinds/ingress/ingress-annotations.ts";
 import { acceptanceOf, faultConditions, parentsOf } from "../references/kinds/gateway-api/route-parents.ts";
 import {
@@ -26,6 +26,8 @@ import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../re
  * as a listener's count of attached routes, are ignored.
  */
 export function sameRelevantFields(kind: ObjectKind, old: KubeObject, now: KubeObject): boolean {
+  // The events of a large Ingress or route have no spec to compare. See `routeEventBytesMax`.
+  if (!("spec" in now) && isReferenceKind(kind)) return false;
   return (
     old.metadata.uid === now.metadata.uid && deepEqual(relevantParts(kind, old), relevantParts(kind, now))
   );

@@ -20,6 +20,10 @@ export const referenceKinds: readonly ReferenceKind[] = [
   httpProxyKind,
 ];
 
+export function isReferenceKind(kind: ReferenceKind["objects"]): boolean {
+  return referenceKinds.some(({ objects }) => objects === kind);
+}
+
 /** Finds the kind of a reference. Any known API version matches, regardless of which one the cluster serves. */
 export function referenceKindOf({ apiVersion, kind }: ResourceReference): ReferenceKind | undefined {
   return referenceKinds.find(
