@@ -32,7 +32,7 @@ const causes: readonly ((isReady: boolean) => Promise<unknown>)[] = [
   },
 ];
 
-const arrivals = new EventEmitter<{ event: [atMs: number] }>();
+const arrivals = new EventEmitter<{ event: [] }>();
 let isStopped = false;
 
 // On Linux this affects only the calling thread. It needs root, as the containers do.
@@ -54,20 +54,19 @@ async function timeFailovers(): Promise<readonly Failover[]> {
       const [startMs, startCpuMs] = [machineMs(), mainThreadCpuMs()];
       await untilAnswered(timed, { name: timed.name, target: isReady ? targetOf(ownTag) : undefined }, 2);
       const [endMs, cpuMs] = [machineMs(), mainThreadCpuMs() - startCpuMs];
-      const [arrivedMs] = (await arrival) as [number];
-      await write;
-      failovers.push({ ms: endMs - startMs, afterEventMs: Math.max(0, endMs - arrivedMs), cpuMs });
+      await Promise.all([write, arrival]);
+      failovers.push({ ms: endMs - startMs, cpuMs });
       await sleep(10);
     }
   return failovers;
 }
 
-/** Watches all namespaces as the operator does, but decodes nothing. That shows how late the API server delivers an event. */
+/** Watches all namespaces as the operator does, but decodes nothing. An event can arrive before the response to its write. */
 async function watchSmallObject(type: ResourceType): Promise<void> {
   const { resourceVersion } = await client.listRaw(type, {}, () => {});
   const watch = await client.watchRaw(type, { resourceVersion, secondConnection: type === types.slice });
   void watch.read((event) => {
-    if ("reading" in event && event.reading.key === objectKey(small)) arrivals.emit("event", machineMs());
+    if ("reading" in event && event.reading.key === objectKey(small)) arrivals.emit("event");
   });
 }
 

@@ -15,8 +15,6 @@ export interface FailoverTimerOptions {
 
 export interface Failover {
   readonly ms: number;
-  /** The time since an idle watcher received the event. */
-  readonly afterEventMs: number;
   readonly cpuMs: number;
 }
 

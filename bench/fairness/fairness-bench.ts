@@ -71,7 +71,6 @@ const results: SingleSection = {
     reading: [
       "- The operator's image runs against `meridian apiserver`, with one peer at a lower CPU priority, the peer key (unless the heading says otherwise), health checks enabled, a snapshot, and a metrics scrape every 5 s. One namespace makes each change, while a small Gslb in another fails and recovers continuously. The cause alternates between its endpoints, the deletion of its Service, and an edit of its Ingress.",
       "- A failover is timed from the API server's response or watch event, whichever is first, until the DNS answer changes, in a thread that has a high CPU priority and makes no other change. `CPU` is the time that the operator's main thread ran meanwhile, which includes other work while the API server's event is late.",
-      "- `after the event` counts from when that thread receives the change in a watch of its own, and so excludes the API server's delay.",
       "- Where a failover is timed at the peer, the peer runs the image too, with its own API server and the normal CPU priority. Two replicas share one address through a load balancer, and `CPU` is that of the first.",
       "- `served` is the time until the last name of the change is answered. For a lost peer, it is the time until the small Gslb is answered without it.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
@@ -85,7 +84,6 @@ const results: SingleSection = {
       { key: "medianMs", title: "median, ms", digits: 0, compared: false },
       { key: "p99Ms", title: "p99, ms", digits: 0, compared: false },
       { key: "maxMs", title: "max, ms", digits: 0, compared: false },
-      { key: "maxAfterEventMs", title: "max after the event, ms", digits: 0, compared: false },
       { key: "maxCpuMs", title: "max CPU, ms", digits: 0, compared: false },
       { key: "servedMs", title: "served, ms", digits: 0, compared: false },
     ],
@@ -270,13 +268,11 @@ async function measureStep(
   ]);
   const { n, p50, p99, max } = summary(failovers.map(({ ms }) => ms));
   const maxCpuMs = summary(failovers.map(({ cpuMs }) => cpuMs)).max;
-  const maxAfterEventMs = summary(failovers.map(({ afterEventMs }) => afterEventMs)).max;
   return {
     failovers: n,
     medianMs: p50,
     p99Ms: p99,
     maxMs: max,
-    maxAfterEventMs,
     maxCpuMs,
     servedMs: Math.round(servedMs),
   };
