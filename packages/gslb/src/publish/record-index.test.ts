@@ -399,6 +399,20 @@ test("a failover does not rebuild the name of an NS record above it", () => {
   assert.deepEqual([...recordIndex.remove("d/app")], ["app.x", "x"]);
 });
 
+test("an NS record that hides a newer Gslb is served, although older records fill its name", () => {
+  const fillers = Array.from({ length: 399 }, (_, index) =>
+    a("sub.x", ["\\# 0"], { recordType: `TYPE${1_000 + index}` }),
+  );
+  const recordIndex = indexOf(
+    object("t/full", fillers, { since: "2024-01-01T00:00:00Z" }),
+    object("t/ns", [a("sub.x", ["ns.y"], { recordType: "NS" })], { since: "2025-01-01T00:00:00Z" }),
+    object("d/app", [a("app.sub.x", ["192.0.2.1"])], { isOwn: true }),
+  );
+  assert.match(recordIndex.resolve("sub.x", "x").problems[0]!.message, /too large/);
+  assert.match(recordIndex.resolve("app.sub.x", "x").problems[0]!.message, /hidden by the NS record/);
+  assert.equal(dataOf(recordIndex, "sub.x")["NS"]?.length, 1);
+});
+
 for (const [dnsName, recordType, targets, reason] of [
   ["localtargets-app.x", "NS", ["ns.example.net"], /reserved for the peer protocol/],
   ["app.x", "NS", [], /has no targets/],

@@ -338,7 +338,8 @@ function oversizedClaims(claims: Claim[]): ReadonlySet<Claim> {
   let freeBytes = nameBytesMax;
   for (const claim of claims.sort((a, b) => byAge(a, b) || (a.type < b.type ? -1 : 1))) {
     const { type, bytes } = claim;
-    if (type === "A" || type === "AAAA") {
+    // A cover hides the names below it whatever else its name has, so other records must not displace it.
+    if (type === "A" || type === "AAAA" || coverTypes.has(type)) {
       if (bytes > bytesMaxOf(claim)) oversized.add(claim);
     } else if (typeBytes + bytes > freeBytes) oversized.add(claim);
     else freeBytes -= typeBytes + bytes;
