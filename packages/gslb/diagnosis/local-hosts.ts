@@ -10,7 +10,7 @@ import { canonicalName } from "../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { addressObject } from "../src/references/reference-target.ts";
 import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
-import type { DnsEndpoint } from "../src/resources/dns-endpoint.ts";
+import { hasStrategyLabel, type DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
 import { hostsIn, isCacheOmission, rejectedHostsIn } from "../src/text/stored-messages.ts";
@@ -85,8 +85,8 @@ export function localHosts(
   const healths = byHost(Object.entries(status?.serviceHealth ?? {}));
   // A host is known from its DNS records, from the Gslb's status or from its decision.
   const records = new Map<string, DecisionRecord | undefined>();
-  for (const { dnsName = "", labels } of entries)
-    if (labels?.["strategy"] !== undefined) records.set(canonicalName(dnsName), undefined);
+  for (const { dnsName = "" } of entries.filter(hasStrategyLabel))
+    records.set(canonicalName(dnsName), undefined);
   for (const host of healths.keys()) records.set(host, undefined);
   if (typeof parsed !== "string") for (const record of parsed) records.set(record.host, record);
   // Parsing thousands of Gslbs is slow, and unnecessary if every host has a decision.

@@ -2,7 +2,7 @@ import { controllerOf } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../../src/names/dns-name.ts";
 import { deletedGslbIn } from "../../src/resources/deleted-gslb.ts";
-import { isLocalDnsEndpoint, type DnsEndpoint } from "../../src/resources/dns-endpoint.ts";
+import { hasStrategyLabel, isLocalDnsEndpoint, type DnsEndpoint } from "../../src/resources/dns-endpoint.ts";
 import { isGslbReference } from "../../src/resources/owner.ts";
 import { parseDecisions } from "../../src/status/decision-annotation.ts";
 import { localHosts, type GslbFault, type LocalHost, type LocalHosts } from "../local-hosts.ts";
@@ -148,8 +148,8 @@ export class HostIndex {
 /** The names of the records that no operator planned. */
 function staticNames(endpoint: DnsEndpoint | undefined): readonly string[] {
   if (endpoint === undefined || isGslbReference(controllerOf(endpoint))) return [];
-  return (endpoint.spec?.endpoints ?? []).flatMap(({ dnsName = "", labels }) =>
-    labels?.["strategy"] === undefined ? canonicalName(dnsName) : [],
+  return (endpoint.spec?.endpoints ?? []).flatMap((record) =>
+    hasStrategyLabel(record) ? [] : canonicalName(record.dnsName ?? ""),
   );
 }
 

@@ -1,7 +1,12 @@
 import { controllerOf, findCondition, objectKey } from "@meridian/kube";
 import { canonicalName } from "../names/dns-name.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import {
+  decisionsAnnotation,
+  hasStrategyLabel,
+  type DnsEndpoint,
+  type DnsEndpointRecord,
+} from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { shortenMiddle } from "../text/short-text.ts";
 
@@ -12,7 +17,7 @@ const writtenReasons: ReadonlySet<string> = new Set(["Programmed", "RecordRefuse
 
 /**
  * The records that a user has written in the DNSEndpoint that a Gslb would adopt. Generated records, as in a restored backup,
- * have a `strategy` label or a `localtargets-` name.
+ * are the `localtargets-` names, and the answers with a `strategy` label if the object has such names or decisions.
  *
  * @param storedGslb reads the Gslb with its stored status, because a planned one does not show that anything was written
  */
@@ -24,10 +29,11 @@ export function staticRecordsIn(
   // Replacing the DNSEndpoint of a served Gslb must not remove its answers.
   const programmed = findCondition(storedGslb()?.status?.conditions, "Programmed");
   if (programmed !== undefined && writtenReasons.has(programmed.reason)) return [];
-  return (endpoint.spec?.endpoints ?? []).filter(
-    ({ dnsName, labels }) =>
-      dnsName && labels?.["strategy"] === undefined && !isLocalTargetsName(canonicalName(dnsName)),
-  );
+  const records = (endpoint.spec?.endpoints ?? []).filter(({ dnsName }) => dnsName);
+  const answers = records.filter(({ dnsName = "" }) => !isLocalTargetsName(canonicalName(dnsName)));
+  const wasGenerated =
+    answers.length < records.length || endpoint.metadata.annotations?.[decisionsAnnotation] !== undefined;
+  return wasGenerated ? answers.filter((record) => !hasStrategyLabel(record)) : answers;
 }
 
 /** Returns a message if writing a Gslb's records would delete a static record. Its own hosts' addresses may be replaced. */

@@ -167,11 +167,11 @@ const entry = (label: string, recordType: string, target: string) => ({
 function openWithStatic() {
   const fixture = createGslbFixture();
   const ref = { namespace: "demo", name: "app" };
-  const put = (records: readonly object[]) =>
+  const put = (records: readonly object[], annotations = {}) =>
     fixture.truth.put({
       apiVersion: "externaldns.k8s.io/v1alpha1",
       kind: "DNSEndpoint",
-      metadata: { ...ref, labels: { "k8gb.io/dnstype": "local" } },
+      metadata: { ...ref, labels: { "k8gb.io/dnstype": "local" }, annotations },
       spec: { endpoints: records },
     } as KubeObject);
   return {
@@ -192,7 +192,11 @@ async function startBeside(endpoints: readonly object[], app = gslb("app", { typ
   return opened;
 }
 
-for (const lost of [entry("static", "A", "192.0.2.9"), entry("app", "MX", "10 mail.example.net")])
+for (const lost of [
+  entry("static", "A", "192.0.2.9"),
+  entry("app", "MX", "10 mail.example.net"),
+  { ...entry("rotated", "A", "192.0.2.9"), labels: { strategy: "roundRobin" } },
+])
   test(`a new Gslb does not overwrite the static record ${lost.dnsName} ${lost.recordType}`, async () => {
     const { fixture, put, endpoint, programmed } = await startBeside([lost]);
     assert.deepEqual([endpoint().spec?.endpoints, programmed().reason], [[lost], "DNSEndpointNotOwned"]);
@@ -219,6 +223,17 @@ test("a new Gslb adopts a DNSEndpoint with generated records and its hosts' addr
   put([entry("static", "A", "192.0.2.9")]);
   await fixture.clock.advance(5_000);
   assert.deepEqual([endpoint().metadata.ownerReferences?.length, programmed().status], [1, "True"]);
+  await fixture.close();
+});
+
+test("a new Gslb adopts a DNSEndpoint that was generated while all its hosts were unhealthy", async () => {
+  const { fixture, put, programmed } = openWithStatic();
+  const removed = { ...entry("removed", "A", "192.0.2.9"), labels: { strategy: "failover" } };
+  put([removed], { "meridian/decisions": "{}" });
+  fixture.truth.put(gslb("app", { type: "roundRobin" }));
+  await fixture.start();
+  await fixture.clock.advance(5_000);
+  assert.equal(programmed().status, "True");
   await fixture.close();
 });
 

@@ -17,6 +17,11 @@ export interface DnsEndpointRecord {
   readonly providerSpecific?: readonly { readonly name?: string; readonly value?: string }[];
 }
 
+/** The operator sets this label on every answer that it plans. Users may set it too, to rotate a static record. */
+export function hasStrategyLabel({ labels }: DnsEndpointRecord): boolean {
+  return labels?.["strategy"] !== undefined;
+}
+
 /** The label, also used as an annotation, that says which DNS server a DNSEndpoint is for. */
 export const dnsTypeLabel = "k8gb.io/dnstype";
 /** The same label in the legacy group. */
@@ -33,6 +38,9 @@ export function isLocalDnsEndpoint(object: KubeObject): boolean {
   const labels = object.metadata.labels ?? {};
   return labels[dnsTypeLabel] === "local" || labels[legacyDnsTypeLabel] === "local";
 }
+
+/** On a DNSEndpoint: the decisions behind its records, as JSON. */
+export const decisionsAnnotation = "meridian/decisions";
 
 /** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
 export const peerOnlyLabel = "meridian/fleet-hosts";

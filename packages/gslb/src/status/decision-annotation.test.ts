@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { decisionOf, type DecisionRecord } from "../decide/decision-record.ts";
 import type { PeerView } from "../decide/peer-view.ts";
 import { recordDecisions } from "../decide/record-decisions.ts";
-import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { decisionsAnnotation, type DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { host, now, plan, server, view, type Given } from "../testdata/gslb-plans.ts";
-import { decisionsAnnotation, parseDecisions, withDecisions } from "./decision-annotation.ts";
+import { parseDecisions, withDecisions } from "./decision-annotation.ts";
 
 const blank: DnsEndpoint = { apiVersion: "externaldns.k8s.io/v1alpha1", kind: "DNSEndpoint", metadata: {} };
 const us = view("us", "fresh", "198.51.100.1");

@@ -2,14 +2,11 @@ import { deepEqual, utf8Length } from "@meridian/kube";
 import * as v from "valibot";
 import type { DecisionRecord } from "../decide/decision-record.ts";
 import { outageReportAt } from "../decide/peer-view.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { decisionsAnnotation, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { finite, parseDocument, strings, time, type Unreadable } from "../resources/stored-json.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
 import { textHash } from "../text/text-hash.ts";
 import { decisionSchema, restoredDecision, storedDecision, type StoredDecision } from "./stored-decision.ts";
-
-/** On a DNSEndpoint: the decisions behind its records, as JSON. */
-export const decisionsAnnotation = "meridian/decisions";
 
 const entrySchema = v.object({ hosts: strings, decision: decisionSchema });
 type Entry = v.InferInput<typeof entrySchema>;

@@ -4,17 +4,11 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { decisionsAnnotation, type DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { hasTruncatedMetadata, throwIfTruncated } from "../resources/truncated-maps.ts";
 import { isWriteRejected } from "./api-errors.ts";
-import {
-  decisionAnnotator,
-  decisionsAnnotation,
-  digestOf,
-  withoutDecisions,
-  type Annotator,
-} from "./decision-annotation.ts";
+import { decisionAnnotator, digestOf, withoutDecisions, type Annotator } from "./decision-annotation.ts";
 
 export interface EndpointWrite {
   readonly desired: DnsEndpoint;

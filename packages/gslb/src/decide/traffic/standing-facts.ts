@@ -1,6 +1,6 @@
 import { ownField } from "@meridian/kube";
 import type { FamilyTargets } from "../../names/address-family.ts";
-import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
+import { hasStrategyLabel, type DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { allDownModeOf } from "../host-records.ts";
 import { peerHasGslb } from "../peer-view.ts";
 import type { LocalTargets } from "../decision.ts";
@@ -30,7 +30,7 @@ const addressesPerFamilyMax = 100;
 export function previousAnswer(stored: readonly DnsEndpointRecord[]): readonly string[] {
   return stored.flatMap((record) => {
     const wasHealthy = [undefined, "last-healthy"].includes(allDownModeOf(record));
-    return record.labels?.["strategy"] !== undefined && wasHealthy ? (record.targets ?? []) : [];
+    return hasStrategyLabel(record) && wasHealthy ? (record.targets ?? []) : [];
   });
 }
 
@@ -43,7 +43,7 @@ export function earlierPhase(
   if (labels !== undefined) return labelledStanding(member, members, labels);
   // The delay is often added during an outage, to keep traffic from returning at once.
   const hasGslb = member.views.every((view) => peerHasGslb(view) !== false);
-  const wasPlanned = stored.some(({ labels: written }) => written?.["strategy"] !== undefined);
+  const wasPlanned = stored.some(hasStrategyLabel);
   return hasGslb && wasPlanned ? { phase: "steady" } : {};
 }
 
