@@ -30,6 +30,17 @@ test("a numeric key counts as eight more values, unlike other digits", () => {
   assert.deepEqual(['{"34":""}', '{"v4":"34"}', '{"a":"12:00"}'].map(ofJson), [744, 616, 616]);
 });
 
+test("an object costs the same in a list, whose items have no kind, as in a watch event", () => {
+  const type = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
+  for (const spec of [{ text: "x".repeat(500) }, { numbers: Array.from({ length: 500 }, () => 0) }]) {
+    const item = { metadata: { name: "a" }, spec };
+    const [listed, ...watched] = [item, { ...type, ...item }, Object.assign({ kind: "" }, type, item)].map(
+      (each) => cacheDemandOf({ ...type, ...item }, Buffer.from(JSON.stringify(each)), "Ingress").bytes,
+    );
+    assert.deepEqual(watched, [listed, listed]);
+  }
+});
+
 test("objects that a Gslb can depend on without naming them need no reference", () => {
   const needsReference = (kind: string, fields: object = {}) =>
     cacheDemandOf({ apiVersion: "v1", kind, metadata: {}, ...fields }, new Uint8Array(), kind).selectedAs !==

@@ -22,6 +22,9 @@ const idleGslbBytes = 12_000;
 const numericKeyValues = 8;
 /** A namespace, a slash and a name. A longer reference is not kept, because an omitted Gslb's demand stays in memory. */
 const keyLengthMax = 63 + 1 + 253;
+/** Not counted, because list items of built-in kinds lack them. An object must cost the same after a list as after a watch event. */
+const typeFields = /(?<=^\{)(?:"(?:apiVersion|kind)":"[^"]*",)+/;
+const typeFieldsBytesMax = 128;
 const codeOf = (character: string): number => character.charCodeAt(0);
 const [comma, brace, colon, quote] = [codeOf(","), codeOf("{"), codeOf(":"), codeOf('"')];
 const [zero, nine] = [codeOf("0"), codeOf("9")];
@@ -106,11 +109,13 @@ function indexBytes(object: KubeObject, kind: string): number {
 
 /** Ordinary JSON has about one value per 16 bytes. Denser JSON is charged per value, because decoding it costs more. */
 function jsonBytes(json: Uint8Array): number {
+  const head = Buffer.from(json.subarray(0, typeFieldsBytesMax)).toString("latin1");
+  const start = typeFields.exec(head)?.[0].length ?? 0;
   let values = 0;
-  for (let at = 0; at < json.length; at++)
+  for (let at = start; at < json.length; at++)
     if (json[at] === comma || json[at] === brace) values++;
     else if (json[at] === colon && followsNumericKey(json, at)) values += numericKeyValues;
-  return Math.max(json.length, 16 * values);
+  return Math.max(json.length - start, 16 * values);
 }
 
 function followsNumericKey(json: Uint8Array, colonAt: number): boolean {
