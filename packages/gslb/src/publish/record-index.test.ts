@@ -419,6 +419,8 @@ for (const [dnsName, recordType, targets, reason] of [
   ["app.x", "DNAME", [""], /has no targets/],
   ["*.app.x", "NS", ["ns.example.net"], /at a wildcard/],
   ["x", "CNAME", ["example.net"], /zone apex/],
+  ["x", "NS", ["ns.example.net"], /zone apex/],
+  ["x", "DNAME", ["example.net"], /zone apex/],
   ["app.x", "NS", ["ns..example.net"], /NS cannot be served/],
   ["app.x", "DNAME", ["a.example.net", "b.example.net"], /only one DNAME/],
   ["app.x", "CNAME", ["a..example.net"], /CNAME cannot be served/],

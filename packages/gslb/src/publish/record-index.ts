@@ -439,6 +439,9 @@ function invalidityOf(claim: Claim, origin?: string): string | undefined {
     return `${claim.name} ${claim.type} has no targets; add one, or remove the record`;
   if (coverTypes.has(claim.type) && claim.name.startsWith("*."))
     return `${claim.name} ${claim.type} cannot be served at a wildcard (RFC 4592 §4); use an explicit name`;
+  // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
+  if (coverTypes.has(claim.type) && claim.name === origin)
+    return `${claim.name} ${claim.type} cannot be set at the zone apex; remove it`;
   if (claim.type === "CNAME" && claim.name === origin && !claim.isOwn && !claim.isPeerOnly)
     return `${claim.name} CNAME cannot be served at the zone apex; use A and AAAA records`;
   return claim.invalidity;

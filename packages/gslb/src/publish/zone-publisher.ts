@@ -368,10 +368,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     const isReporting = claimsAt?.(name) === undefined;
     const resolved = this.#index.resolve(name, origin, { isReporting, claimsAt });
     if (isReporting) this.#report(name, resolved.problems);
-    // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
-    const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])].filter(
-      (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
-    );
+    const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])];
     const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
     getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
   }
