@@ -380,7 +380,7 @@ test("with decodeAhead, a large object arrives in order, frozen and transformed,
 test("with omitSpecAboveBytes, only the lister decodes the spec of a large object", async (context) => {
   const seen: string[] = [];
   const see = (by: string, ...objects: object[]): true => {
-    seen.push(`${by} ${objects.map((object) => ("spec" in object ? "whole" : "without spec"))}`);
+    seen.push(`${by} ${objects.map((object) => ("spec" in object ? "whole" : "without spec")).join()}`);
     return true;
   };
   const { apiServer, informer, start, pass } = await informerHarness({
