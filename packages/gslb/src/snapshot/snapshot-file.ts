@@ -59,21 +59,27 @@ export function decodeSnapshot(bytes: Uint8Array, expected: SnapshotExpectation)
   return snapshot;
 }
 
-/** Packs JSON-encoded objects into pages. Each object is copied, because an informer reuses its bytes. */
+/**
+ * Packs JSON-encoded objects into pages. All pages share one buffer, because V8 frees unused buffers only once there are tens
+ * of megabytes of them.
+ */
 export function* toPages(objects: Iterable<Uint8Array>): Generator<Page> {
-  const [open, comma, close] = [Buffer.from("["), Buffer.from(","), Buffer.from("]")];
-  const parts: Uint8Array[] = [];
-  let bytes = 0;
-  const takePage = (): Page =>
-    deflateSync(Buffer.concat([...parts.splice(0), close]), { level: 1 }).toString("base64");
+  let json = Buffer.alloc(0);
+  let length = 0;
+  const takePage = (): Page => {
+    const end = length + json.write("]", length);
+    length = 0;
+    return deflateSync(json.subarray(0, end), { level: 1 }).toString("base64");
+  };
   for (const object of objects) {
-    parts.push(parts.length === 0 ? open : comma, Buffer.from(object));
-    bytes += object.length;
-    if (bytes < pageBytes) continue;
-    bytes = 0;
-    yield takePage();
+    const neededBytes = length + object.length + "[]".length;
+    if (neededBytes > json.length) json = Buffer.concat([json], 2 * neededBytes);
+    length += json.write(length === 0 ? "[" : ",", length);
+    json.set(object, length);
+    length += object.length;
+    if (length >= pageBytes) yield takePage();
   }
-  if (parts.length > 0) yield takePage();
+  if (length > 0) yield takePage();
 }
 
 export function* fromPages(pages: readonly Page[]): Generator<unknown> {
