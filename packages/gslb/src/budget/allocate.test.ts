@@ -69,3 +69,11 @@ test("served hosts far above the budget are dropped in the namespace that holds 
     "a/y namespaceBytes 0",
   ]);
 });
+
+test("new Services take a namespace at most 20% past its limit, oldest Gslb first", () => {
+  const growing = (key: string, bytes: number) => ({ ...gslb(key, bytes, bytes), previousBytes: 30 });
+  assert.deepEqual(refused(growing("a/x", 50), growing("a/y", 46), endpoint("b/x", 4)), []);
+  assert.deepEqual(refused(growing("a/x", 50), growing("a/y", 50), endpoint("b/x", 4)), [
+    "a/y namespaceBytes 30",
+  ]);
+});

@@ -66,7 +66,7 @@ interface Request {
  * @param cacheBytes the part of the total that the informer caches take
  */
 export function allocate(demands: readonly Demand[], limits: BudgetLimits, cacheBytes = 0): Allocation {
-  const reduced = reducedHolders(demands, heldCeiling * limits.totalBytes);
+  const reduced = reducedHolders(demands, limits);
   const heldBytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   const used = sumByNamespace(demands, heldBytesOf);
   let freeBytes = limits.totalBytes - cacheBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
@@ -129,9 +129,10 @@ function refusalFor(
  *
  * @returns what is left of `heldBytes`, for each object that loses any
  */
-function reducedHolders(demands: readonly Demand[], ceilingBytes: number): ReadonlyMap<Demand, number> {
-  let excessBytes = demands.reduce((sum, { heldBytes }) => sum + heldBytes, -ceilingBytes);
-  const reduced = new Map<Demand, number>();
+function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): ReadonlyMap<Demand, number> {
+  const reduced = refusedServices(demands, heldCeiling * limits.namespaceBytes);
+  let excessBytes = -heldCeiling * limits.totalBytes;
+  for (const demand of demands) excessBytes += reduced.get(demand) ?? demand.heldBytes;
   const reduceTo = (keptBytesOf: (demand: Demand) => number | undefined): void => {
     if (excessBytes <= 0) return;
     const savingOf = (demand: Demand): number =>
@@ -147,6 +148,24 @@ function reducedHolders(demands: readonly Demand[], ceilingBytes: number): Reado
   reduceTo(({ deflatedBytes }) => deflatedBytes);
   reduceTo(() => 0);
   return reduced;
+}
+
+/**
+ * Refuses the new Services that would take a namespace over its ceiling, so that they do not take the room of other namespaces.
+ *
+ * @returns the `previousBytes` of each such Gslb
+ */
+function refusedServices(demands: readonly Demand[], ceilingBytes: number): Map<Demand, number> {
+  const refused = new Map<Demand, number>();
+  const growing = demands.filter(({ previousBytes }) => previousBytes !== undefined);
+  if (growing.length === 0) return refused;
+  const used = sumByNamespace(demands, ({ heldBytes, previousBytes = heldBytes }) => previousBytes);
+  for (const demand of growing.sort(byAge)) {
+    const level = used.get(demand.namespace)! + demand.heldBytes - demand.previousBytes!;
+    if (level > ceilingBytes) refused.set(demand, demand.previousBytes!);
+    else used.set(demand.namespace, level);
+  }
+  return refused;
 }
 
 /** The newest objects of the namespaces that have most come first. */

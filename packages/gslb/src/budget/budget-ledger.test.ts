@@ -192,14 +192,25 @@ test("served hosts that take a namespace past its limit can change which of its 
 });
 
 test("a request gets what a new allocation would grant, whatever came before it", () => {
-  const limits = { totalBytes: 100, namespaceBytes: 90, objectBytes: 60 };
   const { runtime } = testApi({ types: [] });
   const step = fc.record({
-    action: fc.constantFrom("resize", "resize", "repeat", "repeat", "serve", "unserve", "release", "cache"),
+    action: fc.constantFrom(
+      "resize",
+      "resize",
+      "repeat",
+      "repeat",
+      "serve",
+      "grow",
+      "unserve",
+      "release",
+      "cache",
+    ),
     at: fc.nat(11),
     bytes: fc.constantFrom(1, 2, 3, 5, 8, 13, 21, 34, 55, 70),
   });
-  const property = fc.property(fc.array(step, { minLength: 60, maxLength: 60 }), (steps) => {
+  const history = fc.array(step, { minLength: 60, maxLength: 60 });
+  const property = fc.property(history, fc.constantFrom(90, 90, 40), (steps, namespaceBytes) => {
+    const limits = { totalBytes: 100, namespaceBytes, objectBytes: 60 };
     const ledger = new BudgetLedger(runtime, limits);
     const demands = new Map<number, Demand>();
     let cacheBytes = 0;
@@ -217,7 +228,11 @@ test("a request gets what a new allocation would grant, whatever came before it"
         const heldBytes = isServed
           ? bytes
           : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
-        const demand = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
+        const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
+        const gainsServices = action === "grow" && kind === "Gslb" && heldBytes > 0;
+        const demand = gainsServices
+          ? { ...base, bytes: bytes + newBytes, heldBytes: heldBytes + newBytes, previousBytes: heldBytes }
+          : base;
         const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).refusals.get(
           demand,
         );

@@ -55,7 +55,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #refused = new Map<string, Described>();
   /** By namespace and kind, the smallest addition for which the last allocation had no room at all. */
   readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
-  #heldBytes = 0;
+  readonly #held = new ByteTotals();
   #cacheBytes = 0;
   #wantedCacheBytes = 0;
   #isOutdated = false;
@@ -136,13 +136,16 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return this.#refused.get(id)?.object;
   }
 
-  get #isBelowCeiling(): boolean {
-    return this.#heldBytes <= heldCeiling * this.#limits.totalBytes;
+  /** Whether the demand is sure to keep its `heldBytes`. */
+  #isBelowCeiling({ namespace, previousBytes }: Demand): boolean {
+    const { totalBytes, namespaceBytes } = this.#limits;
+    if (previousBytes !== undefined && this.#held.of(namespace) > heldCeiling * namespaceBytes) return false;
+    return this.#held.sum <= heldCeiling * totalBytes;
   }
 
   /** Such a demand is granted without an allocation, which takes time in proportion to all objects. */
   #displacesNothing(demand: Demand): boolean {
-    if (!this.#isBelowCeiling) return false;
+    if (!this.#isBelowCeiling(demand)) return false;
     if (demand.bytes === demand.heldBytes) return true;
     return this.#grants !== undefined && this.#fits(demand, this.#grants.bytes);
   }
@@ -150,7 +153,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** A refusal that implies this one: its own, or an older object's. If room has been freed since, the scheduled allocation corrects that. */
   #impliedRefusal(demand: Demand): Described | undefined {
     if (this.#refused.size < manyRefusals || newBytesOf(demand) === 0) return undefined;
-    if (demand.heldBytes > 0 && !this.#isBelowCeiling) return undefined;
+    if (demand.heldBytes > 0 && !this.#isBelowCeiling(demand)) return undefined;
     const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
     if (this.#grants !== undefined && deepEqual(own?.demand, demand)) return own;
     const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
@@ -188,14 +191,14 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** @returns whether the refusals of the last allocation still hold */
   #updateGrants(before: Demand | undefined, demand: Demand): boolean {
-    if (!this.#grants?.update(before, demand, this.bytesForRecords - this.#heldBytes)) return false;
+    if (!this.#grants?.update(before, demand, this.bytesForRecords - this.#held.sum)) return false;
     // Served hosts grow even past a limit, which displaces granted objects and can make room for refused ones.
     return demand.heldBytes <= (before?.bytes ?? 0) || this.#fits(demand, this.#grants.bytes);
   }
 
   #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
     this.#demanded.add(namespace, sign * bytes);
-    this.#heldBytes += sign * heldBytes;
+    this.#held.add(namespace, sign * heldBytes);
   }
 
   #fits(demand: Demand, used: ByteTotals): boolean {
