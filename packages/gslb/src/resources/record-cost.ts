@@ -5,7 +5,9 @@ import type { Gslb, GslbServer } from "./gslb.ts";
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
 /** Each Service of each host. */
-export const serviceBytes = 512;
+const backendBytes = 512;
+/** Covers the peak memory of the room in the informer caches that a Gslb gets for a Service. A host's cost includes that for one. */
+const furtherServiceBytes = 4_000;
 /** Each peer of each host. */
 export const peerViewBytes = 3_072;
 
@@ -22,15 +24,29 @@ export function countedPeers(configured: number, all: number): number {
 export function gslbBytes(servers: readonly GslbServer[], addressCount: number, peerCount: number): number {
   if (servers.length === 0) return 0;
   const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
-  let bytes = 17_408;
-  for (const { host = "", services = [] } of servers)
-    bytes +=
-      13_000 +
-      3 * nameBytes(host) +
-      serviceBytes * services.length +
-      addressBytes +
-      Math.round(peerViewBytes * peerCount);
+  let bytes = 17_408 + servicesBytes(servers);
+  for (const { host = "" } of servers)
+    bytes += 13_000 + 3 * nameBytes(host) + addressBytes + Math.round(peerViewBytes * peerCount);
   return bytes;
+}
+
+/** The part of `gslbBytes` that depends on the Services of the hosts. */
+export function servicesBytes(servers: readonly GslbServer[]): number {
+  const backends = backendCount(servers);
+  const furtherServices = backends > servers.length ? serviceCount(servers) - servers.length : 0;
+  return backendBytes * backends + furtherServiceBytes * Math.max(0, furtherServices);
+}
+
+/** Counts a Service once for each host that uses it. */
+export function backendCount(servers: readonly GslbServer[]): number {
+  return servers.reduce((sum, { services = [] }) => sum + services.length, 0);
+}
+
+/** Counts distinct names. Including the namespace would build a string for each of up to 100,000 backends. */
+export function serviceCount(servers: readonly GslbServer[]): number {
+  const names = new Set<string | undefined>();
+  for (const { services = [] } of servers) for (const { name } of services) names.add(name);
+  return names.size;
 }
 
 /** `gslbBytes` for the hosts and addresses in a Gslb's status, without peers. */

@@ -201,7 +201,7 @@ test("new Gslbs are served although older objects that nothing refers to fill th
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart();
     const unanswered = ["app", ...manyNames].filter((name) => answer(name).length === 0);
-    assert.deepEqual([unanswered, refused()], [[], ["Ingress demo/i"]]);
+    assert.deepEqual([unanswered, refused()], [[], ["Ingress demo/g"]]);
   }
 });
 
@@ -327,6 +327,49 @@ test("the caches get only what served hosts leave of the total, also after a res
     assert.deepEqual([refused(), cachedIngresses(), answer("app99")], [["Ingress other/y"], 2, served]);
     await assertFollowsHealth();
   }
+});
+
+for (const namespace of ["demo", "k8gb"])
+  test(`unused objects do not displace the static records of the namespace ${namespace}`, async () => {
+    const { client, settle, answer, restart, refusedGslbs, flood } = await open({ MERIDIAN_BUDGET_MIB: "2" });
+    const endpoints = Array.from({ length: 400 }, (_, index) => ({
+      dnsName: `static${index}.${zone}`,
+      recordType: "A",
+      targets: served,
+    }));
+    await settle(
+      client().create<DnsEndpoint>(dnsEndpointType, {
+        apiVersion: "externaldns.k8s.io/v1alpha1",
+        kind: "DNSEndpoint",
+        metadata: { namespace, name: "static", labels: { "k8gb.io/dnstype": "local" } },
+        spec: { endpoints },
+      }),
+    );
+    await flood("other", "zyxwv");
+    for (const isRestarted of [false, true]) {
+      if (isRestarted) await restart();
+      assert.deepEqual([answer("static399"), refusedGslbs()], [served, []]);
+    }
+  });
+
+test("a served Gslb is not ignored for the size of its own status", async () => {
+  const { client, settle, answer, restart, setHosts, assertFollowsHealth } = await open({
+    MERIDIAN_BUDGET_MIB: "4",
+  });
+  await setHosts(50);
+  const hosts = ["app", ...Array.from({ length: 50 }, (_, index) => `app${index}`)];
+  for (const count of [70, 80, 90]) {
+    const paths = Array.from({ length: count }, (_, index) => ({
+      path: `/${index}`,
+      pathType: "Prefix",
+      backend: { service: { name: index === 0 ? "app" : `svc${index}`, port: { number: 80 } } },
+    }));
+    const body = { spec: { rules: hosts.map((label) => ({ host: `${label}.${zone}`, http: { paths } })) } };
+    await settle(client().patch(ingressType, { namespace: "demo", name: "app" }, { type: "merge", body }));
+    assert.deepEqual(answer("app49"), served, `${count} paths`);
+  }
+  await restart();
+  await assertFollowsHealth();
 });
 
 test("new hosts get only what the caches leave of the total", async () => {

@@ -3,7 +3,8 @@ import type { BudgetConfig } from "../../config/budget-config.ts";
 export type CacheLimits = Pick<
   BudgetConfig,
   "cacheBytes" | "totalBytes" | "peerCount" | "memoryBytes" | "explicitLimits"
->;
+> &
+  Partial<Pick<BudgetConfig, "namespaceBytes">>;
 
 /** This part of `cacheBytes` is always available. The rest comes out of the total budget. */
 const guaranteedShare = 1 / 8;
@@ -58,6 +59,8 @@ export interface CacheDemand {
   readonly wants?: readonly ReferenceKey[];
   /** Only for a Gslb that has hosts in its stored or planned status. */
   readonly served: ServedGslb | undefined;
+  /** Only for a DNSEndpoint: what its static records need of the total budget. */
+  readonly staticBytes?: number;
   /** The demand of the stored object, if `served` comes from a plan. */
   readonly stored?: CacheDemand;
   /** Whether it is a Gslb in its deletion grace period. */
@@ -163,18 +166,30 @@ function firstBeyond(
   return tied.find(({ bytes }) => (freeBytes -= bytes) < 0);
 }
 
-/** How large the caches may be while the served hosts take `heldBytes` of the total budget. */
-export function cacheLimitBytes({ cacheBytes, totalBytes }: CacheLimits, heldBytes: number): number {
-  const limitBytes = guaranteedShare * cacheBytes + Math.max(0, totalBytes - heldBytes) / peakFactor;
+/** What served hosts take of the total budget, and what static records need. */
+export interface RecordDemand {
+  readonly heldBytes: number;
+  readonly staticBytes: number;
+}
+
+/** How large the caches may be. Static records get up to half of what served hosts leave, so that neither displaces the other. */
+export function cacheLimitBytes(
+  { cacheBytes, totalBytes }: CacheLimits,
+  { heldBytes, staticBytes }: RecordDemand,
+): number {
+  const unheldBytes = Math.max(0, totalBytes - heldBytes);
+  const freeBytes = unheldBytes - Math.min(staticBytes, unheldBytes / 2);
+  const limitBytes = guaranteedShare * cacheBytes + freeBytes / peakFactor;
   return limitBytes >= cacheBytes ? cacheBytes : roundedDown(limitBytes, cacheBytes);
 }
 
 /** Limits under which `cacheLimitBytes` is at least `usedBytes`. */
 export function neededLimits(
   usedBytes: number,
-  heldBytes: number,
+  { heldBytes, staticBytes }: RecordDemand,
 ): Pick<CacheLimits, "cacheBytes" | "totalBytes"> {
-  return { cacheBytes: usedBytes, totalBytes: heldBytes + peakFactor * usedBytes };
+  const peakBytes = peakFactor * usedBytes;
+  return { cacheBytes: usedBytes, totalBytes: heldBytes + peakBytes + Math.min(staticBytes, peakBytes) };
 }
 
 /** What caches of this size take of the total budget. */
@@ -205,11 +220,13 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
 
 /**
  * Of the objects that Gslbs name, the smallest come first, so that one that is inflated does not displace the others. The other
- * tiers are ordered by age, so that a new object displaces none of its own tier.
+ * tiers are ordered by age, so that a new object displaces none of its own tier. A served Gslb counts only with what exceeds its
+ * credit, because its hosts outlast the loss of its route, but not its own.
  */
 function rankOf(demand: CacheDemand, ranking: Ranking): number {
   const tier = tierOf(demand, ranking);
-  return tier * ranksPerTier + (tier === tiers.used || tier === tiers.wanted ? demand.bytes : demand.since);
+  if (tier !== tiers.used && tier !== tiers.wanted) return tier * ranksPerTier + demand.since;
+  return tier * ranksPerTier + Math.max(0, demand.bytes - (demand.served?.creditBytes ?? 0));
 }
 
 function tierOf(demand: CacheDemand, { used, wanted, firstDeferred }: Ranking): number {

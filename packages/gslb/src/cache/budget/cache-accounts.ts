@@ -7,20 +7,27 @@ interface Account {
   readonly gslbs: Set<CacheDemand>;
   bytes: number;
   creditBytes: number;
+  staticBytes: number;
 }
 
 /** Running totals of the cache demands by namespace, so that a change that fits the budget takes constant time. */
 export class CacheAccounts {
   readonly #creditBytesMax: number;
+  readonly #staticBytesMax: number;
   readonly #accounts = new Map<string, Account>();
   #bytes = 0;
   #excessBytes = 0;
   #creditBytes = 0;
   #heldBytes = 0;
   #heldHosts = 0;
+  #staticBytes = 0;
 
-  /** @param creditBytesMax all credits are reduced in proportion if their sum exceeds this */
-  constructor(creditBytesMax: number) {
+  /**
+   * @param creditBytesMax all credits are reduced in proportion if their sum exceeds this
+   * @param staticBytesMax the most that one namespace's static records can be granted
+   */
+  constructor(creditBytesMax: number, staticBytesMax: number = Infinity) {
+    this.#staticBytesMax = staticBytesMax;
     this.#creditBytesMax = creditBytesMax;
   }
 
@@ -37,6 +44,11 @@ export class CacheAccounts {
   /** What the hosts of served Gslbs take of the total budget. It includes omitted Gslbs, so that omitting one makes no room. */
   heldBytes(peerCount: number): number {
     return this.#heldBytes + this.#heldHosts * peerCount * peerViewBytes;
+  }
+
+  /** What static records need of the total budget, including those of omitted DNSEndpoints. */
+  get staticBytes(): number {
+    return this.#staticBytes;
   }
 
   add(demand: CacheDemand): void {
@@ -72,6 +84,7 @@ export class CacheAccounts {
       gslbs: new Set(),
       bytes: 0,
       creditBytes: 0,
+      staticBytes: 0,
     };
     const creditBytes = sign * (demand.served?.creditBytes ?? 0);
     this.#excessBytes -= excessBytes(account);
@@ -82,6 +95,9 @@ export class CacheAccounts {
     this.#creditBytes += creditBytes;
     this.#heldBytes += sign * (demand.served?.heldBytes ?? 0);
     this.#heldHosts += sign * (demand.served?.heldHosts ?? 0);
+    this.#staticBytes -= Math.min(account.staticBytes, this.#staticBytesMax);
+    account.staticBytes += sign * (demand.staticBytes ?? 0);
+    this.#staticBytes += Math.min(account.staticBytes, this.#staticBytesMax);
     for (const set of demand.kind === "Gslb" ? [account.demands, account.gslbs] : [account.demands])
       if (sign > 0) set.add(demand);
       else set.delete(demand);

@@ -11,7 +11,7 @@ import { cacheOmissionText, type BudgetReading } from "../../resources/budget-re
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
-import { gslbType } from "../../resources/resource-types.ts";
+import { dnsEndpointType, gslbType } from "../../resources/resource-types.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { deletedGslb, type GraceRecord } from "../grace-record.ts";
 import {
@@ -24,6 +24,7 @@ import {
   type CacheDemand,
   type CacheLimits,
   type Cutoff,
+  type RecordDemand,
 } from "./allocate-cache.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
@@ -105,7 +106,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#options = options;
     this.#peerCount = options.limits.peerCount;
     // A credit comes from a stored status, which may be forged or date from a higher memory limit.
-    this.#accounts = new CacheAccounts(options.limits.totalBytes);
+    this.#accounts = new CacheAccounts(options.limits.totalBytes, options.limits.namespaceBytes);
   }
 
   /** Names one omitted object of each namespace. */
@@ -142,11 +143,12 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** The size that the caches may have now. */
   get limitBytes(): number {
-    return cacheLimitBytes(this.#options.limits, this.#heldBytes);
+    return cacheLimitBytes(this.#options.limits, this.#records);
   }
 
-  get #heldBytes(): number {
-    return this.#accounts.heldBytes(this.#peerCount) + this.#peerOnlyBytes;
+  get #records(): RecordDemand {
+    const heldBytes = this.#accounts.heldBytes(this.#peerCount) + this.#peerOnlyBytes;
+    return { heldBytes, staticBytes: this.#accounts.staticBytes };
   }
 
   get #usedBytes(): number {
@@ -190,9 +192,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       filter: {
         admits: (object, json) => {
           tracked.truncations.update(object);
+          const { kind } = options.type;
+          if (object.metadata.namespace !== this.#options.exemptNamespace)
+            return this.#admits(tracked, cacheDemandOf(object, json, kind));
+          // Its size is not counted, but the caches must leave room for its static records.
           return (
-            object.metadata.namespace === this.#options.exemptNamespace ||
-            this.#admits(tracked, cacheDemandOf(object, json, options.type.kind))
+            kind !== dnsEndpointType.kind ||
+            this.#admits(tracked, { ...cacheDemandOf(object, json, kind), bytes: 0 })
           );
         },
         onDelete: (key) => this.#forget(tracked, key),
@@ -463,9 +469,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #describe({ kind, key, isDeleted = false }: Pick<CacheDemand, "kind" | "key" | "isDeleted">): string {
     const { limits } = this.#options;
     const { limitBytes } = this;
-    const reducedText = limitBytes < limits.cacheBytes ? " that served hosts leave" : "";
+    const reducedText = limitBytes < limits.cacheBytes ? " that hosts and static records leave" : "";
     // An object stays omitted for a while after the demand has fallen.
-    const needed = neededLimits(Math.max(this.#accounts.excessBytes, limitBytes + 1), this.#heldBytes);
+    const needed = neededLimits(Math.max(this.#accounts.excessBytes, limitBytes + 1), this.#records);
     const effect = isDeleted
       ? "was deleted, and its grace period ends early"
       : "is ignored, and other objects may be too";

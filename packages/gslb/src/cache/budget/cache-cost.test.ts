@@ -85,6 +85,24 @@ test("a Gslb shares a key with the objects that it may select, and with the Serv
   );
 });
 
+test("a served Gslb's credit is less than what its hosts are charged, however they share Services", () => {
+  for (const [hosts, backends, isShared] of [
+    [1, 1, true],
+    [1, 1_000, true],
+    [100, 100, true],
+    [100, 100, false],
+    [100, 2, false],
+  ] as const) {
+    const servers = names(hosts).map((host) => ({
+      host,
+      services: names(backends).map((name) => ({ namespace: "demo", name: isShared ? name : host + name })),
+    }));
+    const gslb = { apiVersion: "v1", kind: "Gslb", metadata: {}, status: { servers } };
+    const { creditBytes, heldBytes } = cacheDemandOf(gslb, new Uint8Array(), "Gslb").served!;
+    assert.ok(creditBytes < (2 / 3) * heldBytes, `${creditBytes} of ${heldBytes} for ${hosts}×${backends}`);
+  }
+});
+
 test("a deleted Gslb has credit only for the hosts that it serves", () => {
   const identity = { namespace: "demo", name: "app", uid: "1", createdAt: "" };
   const gslb = deletedGslb({
@@ -96,5 +114,5 @@ test("a deleted Gslb has credit only for the hosts that it serves", () => {
     deletedAt: 0,
   });
   const creditOf = (hosts: number | undefined) => deletedDemandOf(gslb, hosts).served?.creditBytes ?? 0;
-  assert.deepEqual([1, 0, undefined].map(creditOf), [18_000, 0, 0]);
+  assert.deepEqual([1, 0, undefined].map(creditOf), [14_000, 0, 0]);
 });

@@ -1,4 +1,5 @@
-import { objectKey, type EndpointSlice, type KubeObject, type Service } from "@meridian/kube";
+import { controllerOf, objectKey, type EndpointSlice, type KubeObject, type Service } from "@meridian/kube";
+import { recordBytes } from "../../budget/endpoint-cost.ts";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { exposureIndexBytes } from "../exposure-index.ts";
 import { labelIndexBytes } from "../label-index.ts";
@@ -6,8 +7,10 @@ import { lookupBytes } from "../../references/addresses/exposed-addresses.ts";
 import { solverLabel } from "../../references/certificate-requests.ts";
 import { isExposed } from "../../references/exposed-services.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
+import { isLocalDnsEndpoint, isPeerOnlyEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import { servedBytes } from "../../resources/record-cost.ts";
+import { isGslbReference } from "../../resources/owner.ts";
+import { backendCount, servedBytes, serviceCount } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
@@ -18,6 +21,8 @@ const entryBytes = 600;
 const gslbFactor = 3;
 /** The plan and status of a Gslb that serves nothing. The record budget counts those of the others. */
 const idleGslbBytes = 12_000;
+/** Covers the entry for one Service of one host in a cached status, so that writing a status does not displace its Gslb. */
+const backendCreditBytes = 160;
 /** V8 stores a numeric key in an array with gaps, which costs as much as this many values. */
 const numericKeyValues = 8;
 /** A namespace, a slash and a name. A longer reference is not kept, because an omitted Gslb's demand stays in memory. */
@@ -42,11 +47,23 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
     selectedAs: needsReference(object, kind) ? labelKeys(object, kind) : undefined,
     served: undefined,
   };
+  if (kind === "DNSEndpoint") return { ...demand, staticBytes: staticBytesOf(object) };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);
   const bytes = gslbFactor * demand.bytes;
   if (served !== undefined) return { ...demand, served, bytes };
   return { ...demand, bytes: bytes + idleGslbBytes, wants: referenceKeys(object) };
+}
+
+function staticBytesOf(endpoint: DnsEndpoint): number {
+  const isPlanned = isGslbReference(controllerOf(endpoint)) || isPeerOnlyEndpoint(endpoint);
+  if (isPlanned || !isLocalDnsEndpoint(endpoint)) return 0;
+  try {
+    return (endpoint.spec?.endpoints ?? []).reduce((sum, record) => sum + recordBytes(record), 0);
+  } catch {
+    // A CRD without a schema lets malformed objects in, which are not served.
+    return 0;
+  }
 }
 
 /** A Gslb's status does not name the Services that give it addresses, the aliases of its backends, or its ACME solvers. */
@@ -132,12 +149,14 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
-    creditBytes: creditBytes(servers.length + services.size),
+    creditBytes:
+      creditBytes(servers.length + serviceCount(servers)) + backendCreditBytes * backendCount(servers),
     heldBytes: servedBytes(gslb),
     heldHosts: servers.length,
   };
 }
 
+/** `gslbBytes` must cover all credit, because a namespace can fill it with any objects. */
 function creditBytes(hostsAndServices: number): number {
-  return 16_000 + 2_000 * hostsAndServices;
+  return 12_000 + 2_000 * hostsAndServices;
 }
