@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import type { ResourceType } from "@meridian/kube";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
-import { backend, createGslb, createRecords, loadOf, repeated } from "./load-steps.ts";
+import { backend, createGslb, createRecords, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
 import { create, hostOf, indexes, setReady, tenantNamespace, type TenantLoad } from "./tenant-loads.ts";
 
 /**
@@ -109,15 +109,6 @@ function editedObjects(scale: number): TenantLoad {
     "medium Ingresses keep changing": editAll(types.ingress, medium),
     "large Services keep changing": editAll(types.service, large),
   });
-}
-
-async function createRules(client: KubeClient, name: string, rules: readonly object[]): Promise<void> {
-  await create(client, types.ingress, { ...ingress(name, ""), spec: { rules } });
-  await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
-}
-
-function pathTo(name: string, number: number): object {
-  return { path: "/", pathType: "Prefix", backend: { service: { name, port: { number } } } };
 }
 
 function createSlice(client: KubeClient, number: number, size: number): Promise<unknown> {

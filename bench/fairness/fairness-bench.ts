@@ -25,6 +25,7 @@ import type { SingleSection } from "../report/single-section.ts";
 import { summary } from "../summary.ts";
 import { annotatedGslb, checkedAddress, manyAddresses } from "./annotated-load.ts";
 import { excessiveLoads } from "./excessive-loads.ts";
+import { fullBudgetLoads } from "./full-budget-loads.ts";
 import { FailoverTimer } from "./failover-timer.ts";
 import { besideManyNamespaces } from "./many-namespaces.ts";
 import { timedAtPeer } from "./peer-failovers.ts";
@@ -118,6 +119,7 @@ export function runFairnessBench(options: BenchRunOptions<FairnessSettings>): Pr
       largeEndpoint(endpointNames),
       gslbsByLabel(gslbs),
       ...excessiveLoads(gslbs),
+      ...fullBudgetLoads(gslbs),
       besideManyNamespaces(gslbs),
       timedAtPeer(gslbs, 1),
       timedAtPeer(gslbs, 2),

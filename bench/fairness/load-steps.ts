@@ -70,3 +70,12 @@ export async function createGslb(
   });
   await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
 }
+
+export async function createRules(client: KubeClient, name: string, rules: readonly object[]): Promise<void> {
+  await create(client, types.ingress, { ...ingress(name, ""), spec: { rules } });
+  await create(client, types.gslb, gslb(name, { type: "roundRobin" }));
+}
+
+export function pathTo(name: string, number: number): object {
+  return { path: "/", pathType: "Prefix", backend: { service: { name, port: { number } } } };
+}
