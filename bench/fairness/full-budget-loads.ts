@@ -14,7 +14,7 @@ export function fullBudgetLoads(scale: number): readonly TenantLoad[] {
     return create(client, types.ingress, { ...ingress(backend.name, hostOf(index)), metadata });
   });
   const manyServices = loadOf("A full budget of Services", {
-    "Gslbs name them": repeated(4, (client, gslb) => {
+    "Gslbs name them": repeated(10, (client, gslb) => {
       const rules = indexes(20).map((host) => ({
         host: hostOf(20 * gslb + host),
         http: {

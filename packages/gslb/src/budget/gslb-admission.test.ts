@@ -34,6 +34,23 @@ function bytesOf(annotations: Record<string, string>, { runsChecks = true, label
   return bytes;
 }
 
+test("each distinct Service counts, also if others have its name, and a few do not make a Gslb inflated", () => {
+  const demandOf = (keys: readonly string[]): Demand => {
+    const demands: Demand[] = [];
+    const admission = new GslbAdmission(
+      { record: (demand) => demands.push(demand), release() {}, request: () => undefined },
+      { heldBytesOf: () => 0, release() {} },
+      { peerCount: () => 1 },
+    );
+    const services = keys.map((key) => ({ namespace: key[0]!, name: key[1]! }));
+    const status = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [{ host, services }] };
+    admission.reserve({ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" }, status });
+    return demands[0]!;
+  };
+  const [one, several] = [demandOf(["ax"]), demandOf(["ax", "ay", "bx", "by", "cx", "cy"])];
+  assert.deepEqual([several.bytes - one.bytes, several.deflatedBytes], [5 * 2_012, undefined]);
+});
+
 test("a Gslb over the budget keeps the addresses of its served hosts only", () => {
   const admission = new GslbAdmission(
     {

@@ -6,7 +6,13 @@ import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
-import { gslbBytes, includedAddresses, servicesBytes } from "../resources/record-cost.ts";
+import {
+  backendCount,
+  gslbBytes,
+  includedAddresses,
+  serviceBytes,
+  servicesBytes,
+} from "../resources/record-cost.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
@@ -83,8 +89,8 @@ export class GslbAdmission {
     const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
     const heldAddressCount = Math.min(addressCount, addressesMax);
     const current = isAllHeld ? all : estimate(held, heldAddressCount);
-    const hasNewServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
-    const withLastServices = hasNewServices ? estimate(status!.servers!, heldAddressCount) : current;
+    const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
+    const withLastServices = hasCostlierServices ? estimate(status!.servers!, heldAddressCount) : current;
     const previous = withLastServices.bytes < current.bytes ? withLastServices : current;
     const demand = {
       ...identityOf(gslb),
@@ -147,7 +153,7 @@ export class GslbAdmission {
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
     return (servers, addressCount) => {
       const ofHosts = gslbBytes(servers, addressCount, this.#peerCount());
-      const ceilingBytes = heldCeiling * (ofHosts - servicesBytes(servers));
+      const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * backendCount(servers));
       const uncheckedBytes = Math.max(ofHosts, servers.length > 0 ? keptBytes : 0) + servers.length * perHost;
       const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addressCount - 1);
       if (bytes <= ceilingBytes) return { bytes };

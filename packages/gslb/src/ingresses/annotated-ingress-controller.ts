@@ -7,6 +7,7 @@ import {
   type KubeClient,
   type ReconcileResult,
 } from "@meridian/controller";
+import { WorkSlices } from "@meridian/dns";
 import {
   controllerOf,
   deepEqual,
@@ -16,6 +17,7 @@ import {
   type KubeObject,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { backgroundClock } from "@meridian/runtime/internal";
 import {
   annotatedIngress,
   isAdoptable,
@@ -48,11 +50,13 @@ export class AnnotatedIngressController {
   readonly controller: Controller;
   readonly #options: AnnotatedIngressOptions;
   readonly #log: Runtime["log"];
+  readonly #clock: Runtime["clock"];
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AnnotatedIngressOptions) {
     const { cache, meter } = options;
     this.#options = options;
     this.#log = runtime.log;
+    this.#clock = runtime.clock;
     const isAnnotated = (ingress: Ingress | undefined): boolean =>
       ingress?.metadata.annotations?.[strategyAnnotation] !== undefined;
     this.controller = new Controller(runtime, {
@@ -83,6 +87,7 @@ export class AnnotatedIngressController {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { cache, events } = this.#options;
+    await new WorkSlices(backgroundClock(this.#clock)).finish(cache.ingresses.decodeInSteps(key));
     const ingress = cache.ingresses.lister.get(key);
     // Do not recreate a Gslb that was garbage collected because its Ingress is deleted or terminating.
     if (ingress === undefined || ingress.metadata.deletionTimestamp !== undefined) return undefined;

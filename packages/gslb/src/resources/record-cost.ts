@@ -1,13 +1,14 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { Gslb, GslbServer } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
 /** Each Service of each host. */
-const backendBytes = 512;
-/** Covers the peak memory of the room in the informer caches that a Gslb gets for a Service. A host's cost includes that for one. */
-const furtherServiceBytes = 4_000;
+export const serviceBytes = 512;
+/** The index entries and the health of a distinct Service. The cost of a host includes one. */
+const distinctServiceBytes = 1_500;
 /** Each peer of each host. */
 export const peerViewBytes = 3_072;
 
@@ -33,8 +34,8 @@ export function gslbBytes(servers: readonly GslbServer[], addressCount: number, 
 /** The part of `gslbBytes` that depends on the Services of the hosts. */
 export function servicesBytes(servers: readonly GslbServer[]): number {
   const backends = backendCount(servers);
-  const furtherServices = backends > servers.length ? serviceCount(servers) - servers.length : 0;
-  return backendBytes * backends + furtherServiceBytes * Math.max(0, furtherServices);
+  const furtherServices = backends > servers.length ? distinctServiceCount(servers) - servers.length : 0;
+  return serviceBytes * backends + distinctServiceBytes * Math.max(0, furtherServices);
 }
 
 /** Counts a Service once for each host that uses it. */
@@ -42,11 +43,13 @@ export function backendCount(servers: readonly GslbServer[]): number {
   return servers.reduce((sum, { services = [] }) => sum + services.length, 0);
 }
 
-/** Counts distinct names. Including the namespace would build a string for each of up to 100,000 backends. */
-export function serviceCount(servers: readonly GslbServer[]): number {
-  const names = new Set<string | undefined>();
-  for (const { services = [] } of servers) for (const { name } of services) names.add(name);
-  return names.size;
+/** Builds no keys, because there can be 100,000 backends. */
+function distinctServiceCount(servers: readonly GslbServer[]): number {
+  const byNamespace = new Map<string, Set<string>>();
+  for (const { services = [] } of servers)
+    for (const { namespace = "", name = "" } of services)
+      getOrInsert(byNamespace, namespace, () => new Set<string>()).add(name);
+  return [...byNamespace.values()].reduce((sum, { size }) => sum + size, 0);
 }
 
 /** `gslbBytes` for the hosts and addresses in a Gslb's status, without peers. */

@@ -4,7 +4,7 @@ export type CacheLimits = Pick<
   BudgetConfig,
   "cacheBytes" | "totalBytes" | "peerCount" | "memoryBytes" | "explicitLimits"
 > &
-  Partial<Pick<BudgetConfig, "namespaceBytes">>;
+  Partial<Pick<BudgetConfig, "namespaceBytes" | "objectBytes">>;
 
 /** This part of `cacheBytes` is always available. The rest comes out of the total budget. */
 const guaranteedShare = 1 / 8;
@@ -221,7 +221,7 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
 /**
  * Of the objects that Gslbs name, the smallest come first, so that one that is inflated does not displace the others. The other
  * tiers are ordered by age, so that a new object displaces none of its own tier. A served Gslb counts only with what exceeds its
- * credit, because its hosts outlast the loss of its route, but not its own.
+ * credit, because its hosts are kept if its route is omitted, and lost if the Gslb is.
  */
 function rankOf(demand: CacheDemand, ranking: Ranking): number {
   const tier = tierOf(demand, ranking);

@@ -1,6 +1,12 @@
 import { parseObjectKey } from "@meridian/kube";
 import { peerViewBytes } from "../../resources/record-cost.ts";
-import { excessBytes, type CacheDemand, type NamespaceDemand, type ReferenceKey } from "./allocate-cache.ts";
+import {
+  excessBytes,
+  type CacheDemand,
+  type CacheLimits,
+  type NamespaceDemand,
+  type ReferenceKey,
+} from "./allocate-cache.ts";
 
 interface Account {
   readonly demands: Set<CacheDemand>;
@@ -12,8 +18,9 @@ interface Account {
 
 /** Running totals of the cache demands by namespace, so that a change that fits the budget takes constant time. */
 export class CacheAccounts {
+  /** All credits are reduced in proportion if their sum exceeds this. */
   readonly #creditBytesMax: number;
-  readonly #staticBytesMax: number;
+  readonly #limits: CacheLimits;
   readonly #accounts = new Map<string, Account>();
   #bytes = 0;
   #excessBytes = 0;
@@ -22,13 +29,10 @@ export class CacheAccounts {
   #heldHosts = 0;
   #staticBytes = 0;
 
-  /**
-   * @param creditBytesMax all credits are reduced in proportion if their sum exceeds this
-   * @param staticBytesMax the most that one namespace's static records can be granted
-   */
-  constructor(creditBytesMax: number, staticBytesMax: number = Infinity) {
-    this.#staticBytesMax = staticBytesMax;
-    this.#creditBytesMax = creditBytesMax;
+  constructor(limits: CacheLimits) {
+    this.#limits = limits;
+    // A credit comes from a stored status, which may be forged or date from a higher memory limit.
+    this.#creditBytesMax = limits.totalBytes;
   }
 
   /** An upper bound of the demand that no credit covers. It is exact unless the credits are reduced. */
@@ -46,7 +50,7 @@ export class CacheAccounts {
     return this.#heldBytes + this.#heldHosts * peerCount * peerViewBytes;
   }
 
-  /** What static records need of the total budget, including those of omitted DNSEndpoints. */
+  /** What static records need of the total budget, within the limits per object and namespace. It includes omitted DNSEndpoints. */
   get staticBytes(): number {
     return this.#staticBytes;
   }
@@ -95,9 +99,10 @@ export class CacheAccounts {
     this.#creditBytes += creditBytes;
     this.#heldBytes += sign * (demand.served?.heldBytes ?? 0);
     this.#heldHosts += sign * (demand.served?.heldHosts ?? 0);
-    this.#staticBytes -= Math.min(account.staticBytes, this.#staticBytesMax);
-    account.staticBytes += sign * (demand.staticBytes ?? 0);
-    this.#staticBytes += Math.min(account.staticBytes, this.#staticBytesMax);
+    const { objectBytes = Infinity, namespaceBytes = Infinity } = this.#limits;
+    this.#staticBytes -= Math.min(account.staticBytes, namespaceBytes);
+    account.staticBytes += sign * Math.min(demand.staticBytes ?? 0, objectBytes);
+    this.#staticBytes += Math.min(account.staticBytes, namespaceBytes);
     for (const set of demand.kind === "Gslb" ? [account.demands, account.gslbs] : [account.demands])
       if (sign > 0) set.add(demand);
       else set.delete(demand);

@@ -105,8 +105,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#runtime = runtime;
     this.#options = options;
     this.#peerCount = options.limits.peerCount;
-    // A credit comes from a stored status, which may be forged or date from a higher memory limit.
-    this.#accounts = new CacheAccounts(options.limits.totalBytes, options.limits.namespaceBytes);
+    this.#accounts = new CacheAccounts(options.limits);
   }
 
   /** Names one omitted object of each namespace. */

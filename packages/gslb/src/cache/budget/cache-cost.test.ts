@@ -85,7 +85,7 @@ test("a Gslb shares a key with the objects that it may select, and with the Serv
   );
 });
 
-test("a served Gslb's credit is less than what its hosts are charged, however they share Services", () => {
+test("a served Gslb's credit is about half of what its hosts are charged at most, however they share Services", () => {
   for (const [hosts, backends, isShared] of [
     [1, 1, true],
     [1, 1_000, true],
@@ -99,7 +99,7 @@ test("a served Gslb's credit is less than what its hosts are charged, however th
     }));
     const gslb = { apiVersion: "v1", kind: "Gslb", metadata: {}, status: { servers } };
     const { creditBytes, heldBytes } = cacheDemandOf(gslb, new Uint8Array(), "Gslb").served!;
-    assert.ok(creditBytes < (2 / 3) * heldBytes, `${creditBytes} of ${heldBytes} for ${hosts}×${backends}`);
+    assert.ok(creditBytes < 0.55 * heldBytes, `${creditBytes} of ${heldBytes} for ${hosts}×${backends}`);
   }
 });
 

@@ -10,7 +10,7 @@ import { referenceTarget } from "../../references/reference-target.ts";
 import { isLocalDnsEndpoint, isPeerOnlyEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { isGslbReference } from "../../resources/owner.ts";
-import { backendCount, servedBytes, serviceCount } from "../../resources/record-cost.ts";
+import { servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
@@ -145,18 +145,20 @@ function followsNumericKey(json: Uint8Array, colonAt: number): boolean {
 export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const servers = gslb.status?.servers ?? [];
   if (servers.length === 0) return undefined;
-  const services = new Set(servers.flatMap((server) => server.services ?? []).map(objectKey));
+  const backends = servers.flatMap((server) => server.services ?? []);
+  const services = new Set(backends.map(objectKey));
+  // The charge for a host covers one cached Service. Further ones take their namespace's share of the caches.
+  const creditedServices = Math.min(services.size, servers.length);
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
-    creditBytes:
-      creditBytes(servers.length + serviceCount(servers)) + backendCreditBytes * backendCount(servers),
+    creditBytes: creditBytes(servers.length + creditedServices) + backendCreditBytes * backends.length,
     heldBytes: servedBytes(gslb),
     heldHosts: servers.length,
   };
 }
 
-/** `gslbBytes` must cover all credit, because a namespace can fill it with any objects. */
+/** A namespace can fill its credit with any objects, so it must stay close to what the Gslb ordinarily needs. */
 function creditBytes(hostsAndServices: number): number {
   return 12_000 + 2_000 * hostsAndServices;
 }
