@@ -12,6 +12,8 @@ const comma = 0x2c;
 const colon = 0x3a;
 const closeBrace = 0x7d;
 const closeBracket = 0x5d;
+/** Beyond this length, a native search for the next quote is faster than a loop. */
+const shortStringBytes = 64;
 
 /** RFC 8259 §2. */
 export const isWhiteSpace = (byte: number): boolean =>
@@ -50,10 +52,8 @@ export function skipValue(bytes: Uint8Array, from: number): number {
   for (let at = from; at < bytes.length; at++) {
     const byte = bytes[at] as number;
     if (byte === quote) {
-      for (at++; bytes[at] !== quote; at++) {
-        if (bytes[at] === backslash) at++;
-        if (at >= bytes.length) return unsure;
-      }
+      at = endOfString(bytes, at + 1);
+      if (at === unsure) return unsure;
       if (depth === 0) return at + 1;
     } else if (byte === 0x7b || byte === 0x5b) {
       depth++;
@@ -64,6 +64,24 @@ export function skipValue(bytes: Uint8Array, from: number): number {
     } else if (byte === comma && depth === 0) {
       return at;
     }
+  }
+  return unsure;
+}
+
+/** Returns the offset of the closing quote of the string whose text starts at `from`. */
+function endOfString(bytes: Uint8Array, from: number): number {
+  for (let at = from, searchAt = from + shortStringBytes; at < bytes.length; at++) {
+    if (at > searchAt) {
+      const quoteAt = bytes.indexOf(quote, at);
+      if (quoteAt < 0) return unsure;
+      // Only the backslashes right before that quote decide whether it is escaped.
+      let runAt = quoteAt;
+      while (runAt > at && bytes[runAt - 1] === backslash) runAt--;
+      at = runAt;
+      searchAt = quoteAt + shortStringBytes;
+    }
+    if (bytes[at] === quote) return at;
+    if (bytes[at] === backslash) at++;
   }
   return unsure;
 }
