@@ -1,8 +1,14 @@
-import { utf8Length } from "@meridian/kube";
+import { controllerOf, utf8Length } from "@meridian/kube";
 import { challengePrefix } from "../decide/acme-challenge.ts";
 import { canonicalOwner, canonicalType } from "../publish/canonical-text.ts";
 import { bitmapBytes, countParts, nameBytesMax } from "../publish/record-size.ts";
-import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import {
+  isLocalDnsEndpoint,
+  isPeerOnlyEndpoint,
+  type DnsEndpoint,
+  type DnsEndpointRecord,
+} from "../resources/dns-endpoint.ts";
+import { isGslbReference } from "../resources/owner.ts";
 import { nameBytes } from "../resources/record-cost.ts";
 
 /** The fixed cost of an entry covers the expansion of this much text. */
@@ -16,6 +22,18 @@ const includedOtherBytes = 2_048;
 const expansionByType: ReadonlyMap<string, number> = new Map(
   Object.entries({ A: 1, AAAA: 1, TXT: 1, CSYNC: 4, HTTPS: 6, SVCB: 6 }),
 );
+
+/** What a DNSEndpoint's records need of the budget. 0 unless they are static records that the operator serves. */
+export function staticBytesOf(endpoint: DnsEndpoint): number {
+  const isPlanned = isGslbReference(controllerOf(endpoint)) || isPeerOnlyEndpoint(endpoint);
+  if (isPlanned || !isLocalDnsEndpoint(endpoint)) return 0;
+  try {
+    return (endpoint.spec?.endpoints ?? []).reduce((sum, record) => sum + recordBytes(record), 0);
+  } catch {
+    // A CRD without a schema lets malformed objects in, which are not served.
+    return 0;
+  }
+}
 
 /** The peak memory of one entry of a DNSEndpoint's `spec.endpoints`. */
 export function recordBytes({

@@ -3,6 +3,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
 import { EndpointAdmission } from "../budget/endpoint-admission.ts";
+import { staticBytesOf } from "../budget/endpoint-cost.ts";
 import { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
@@ -98,6 +99,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     new CacheBudget(runtime, {
       limits: config.budget,
       exemptNamespace: namespace,
+      staticBytesOf,
       events,
       geoTags: [geoTag, ...peerGeoTags],
     });

@@ -40,6 +40,8 @@ export interface CacheBudgetOptions {
   readonly events: Pick<EventRecorder, "record">;
   /** The configured clusters, whose weights are kept in a truncated map. */
   readonly geoTags?: readonly string[];
+  /** What the static records of a DNSEndpoint need of the total budget. Default: 0. */
+  readonly staticBytesOf?: (endpoint: KubeObject) => number;
 }
 
 interface CacheBudgetEvents {
@@ -191,14 +193,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       filter: {
         admits: (object, json) => {
           tracked.truncations.update(object);
-          const { kind } = options.type;
-          if (object.metadata.namespace !== this.#options.exemptNamespace)
-            return this.#admits(tracked, cacheDemandOf(object, json, kind));
-          // Its size is not counted, but the caches must leave room for its static records.
-          return (
-            kind !== dnsEndpointType.kind ||
-            this.#admits(tracked, { ...cacheDemandOf(object, json, kind), bytes: 0 })
-          );
+          return this.#admitsObject(tracked, object, json);
         },
         onDelete: (key) => this.#forget(tracked, key),
         onListed: (isDeleted) => this.#onListed(tracked, isDeleted),
@@ -310,6 +305,17 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const demand = tracked.demands.get(key)!;
     this.#count(tracked, demand.stored ?? demand);
     this.#onChange();
+  }
+
+  #admitsObject(tracked: Tracked, object: KubeObject, json: Uint8Array): boolean {
+    const { kind } = tracked.informer.type;
+    const isExempt = object.metadata.namespace === this.#options.exemptNamespace;
+    if (kind !== dnsEndpointType.kind)
+      return isExempt || this.#admits(tracked, cacheDemandOf(object, json, kind));
+    const staticBytes = this.#options.staticBytesOf?.(object) ?? 0;
+    const demand = { ...cacheDemandOf(object, json, kind), staticBytes };
+    // The caches must leave room for the static records of the exempt namespace too.
+    return this.#admits(tracked, isExempt ? { ...demand, bytes: 0 } : demand);
   }
 
   #admits(tracked: Tracked, stored: CacheDemand): boolean {

@@ -1,5 +1,4 @@
-import { controllerOf, objectKey, type EndpointSlice, type KubeObject, type Service } from "@meridian/kube";
-import { recordBytes } from "../../budget/endpoint-cost.ts";
+import { objectKey, type EndpointSlice, type KubeObject, type Service } from "@meridian/kube";
 import { serviceKeyOf } from "../cache-transforms.ts";
 import { exposureIndexBytes } from "../exposure-index.ts";
 import { labelIndexBytes } from "../label-index.ts";
@@ -7,9 +6,7 @@ import { lookupBytes } from "../../references/addresses/exposed-addresses.ts";
 import { solverLabel } from "../../references/certificate-requests.ts";
 import { isExposed } from "../../references/exposed-services.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
-import { isLocalDnsEndpoint, isPeerOnlyEndpoint, type DnsEndpoint } from "../../resources/dns-endpoint.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import { isGslbReference } from "../../resources/owner.ts";
 import { servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
@@ -47,23 +44,11 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
     selectedAs: needsReference(object, kind) ? labelKeys(object, kind) : undefined,
     served: undefined,
   };
-  if (kind === "DNSEndpoint") return { ...demand, staticBytes: staticBytesOf(object) };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);
   const bytes = gslbFactor * demand.bytes;
   if (served !== undefined) return { ...demand, served, bytes };
   return { ...demand, bytes: bytes + idleGslbBytes, wants: referenceKeys(object) };
-}
-
-function staticBytesOf(endpoint: DnsEndpoint): number {
-  const isPlanned = isGslbReference(controllerOf(endpoint)) || isPeerOnlyEndpoint(endpoint);
-  if (isPlanned || !isLocalDnsEndpoint(endpoint)) return 0;
-  try {
-    return (endpoint.spec?.endpoints ?? []).reduce((sum, record) => sum + recordBytes(record), 0);
-  } catch {
-    // A CRD without a schema lets malformed objects in, which are not served.
-    return 0;
-  }
 }
 
 /** A Gslb's status does not name the Services that give it addresses, the aliases of its backends, or its ACME solvers. */
