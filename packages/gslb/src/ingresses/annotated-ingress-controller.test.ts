@@ -48,3 +48,26 @@ test("a rejected Gslb is retried without any change to the Ingress", async () =>
   await fixture.clock.outcome(running);
   await fixture.close();
 });
+
+test("edits of a Gslb do not decode a large Ingress that has its name", async (t) => {
+  const fixture = createGslbFixture();
+  const metadata = { namespace: "demo", name: "app" };
+  const host = "only-in-the-spec.cloud.example.com";
+  const spec = { rules: Array.from({ length: 1_000 }, () => ({ host })) };
+  fixture.truth.put({ apiVersion: "networking.k8s.io/v1", kind: "Ingress", metadata, spec });
+  await fixture.start();
+  const { runtime, client, cache } = fixture;
+  const annotated = new AnnotatedIngressController(runtime, { client, cache, events: { record() {} } });
+  const stop = new AbortController();
+  const running = annotated.controller.run(stop.signal);
+  const parse = t.mock.method(JSON, "parse");
+  for (const generation of [1, 2]) {
+    fixture.truth.put({ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { ...metadata, generation } });
+    await fixture.clock.advance(1_000);
+  }
+  assert.equal(cache.canonicalGslbs.lister.get("demo/app")?.metadata.generation, 2);
+  assert.equal(parse.mock.calls.filter(({ arguments: [text] }) => text.includes(host)).length, 0);
+  stop.abort();
+  await fixture.clock.outcome(running);
+  await fixture.close();
+});

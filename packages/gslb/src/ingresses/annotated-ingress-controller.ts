@@ -57,8 +57,10 @@ export class AnnotatedIngressController {
     this.#options = options;
     this.#log = runtime.log;
     this.#clock = runtime.clock;
-    const isAnnotated = (ingress: Ingress | undefined): boolean =>
-      ingress?.metadata.annotations?.[strategyAnnotation] !== undefined;
+    // Saves decoding an Ingress, which may be large, for each edit of the Gslb with its name.
+    const annotated = cache.ingresses.addSummaries("annotated", ({ metadata }) =>
+      metadata.annotations?.[strategyAnnotation] === undefined ? undefined : true,
+    );
     this.controller = new Controller(runtime, {
       name: "annotated-ingress",
       retryMsMax: 30_000,
@@ -72,7 +74,7 @@ export class AnnotatedIngressController {
           keysOf: (gslb) => {
             const key = objectKey(gslb.metadata);
             const isGenerated = controllerOf(gslb)?.kind === "Ingress";
-            return isGenerated || isAnnotated(cache.ingresses.getOnce(key)) ? [key] : [];
+            return isGenerated || annotated.has(key) ? [key] : [];
           },
           // Annotations do not change the generation, and a reconcile may have seen outdated ones in the cache.
           predicate: {
