@@ -3,7 +3,7 @@ import { parseInSteps } from "../client/sliced-json.ts";
 import { largeObjectBytes } from "../large-objects.ts";
 import type { RawObject } from "./raw-object.ts";
 
-interface Decoding {
+interface PartialDecode {
   readonly object: RawObject<unknown>;
   readonly steps: Steps;
 }
@@ -14,7 +14,7 @@ interface Decoding {
  */
 export class SlicedDecoder {
   /** Weak, so that a partial result is freed if all its callers give up. */
-  #current: WeakRef<Decoding> | undefined;
+  #current: WeakRef<PartialDecode> | undefined;
 
   /** Memoizes the decoded value. Takes no step unless the object is large JSON that is still held and not decoded. */
   *decode(object: RawObject<unknown>): Steps {
@@ -27,7 +27,7 @@ export class SlicedDecoder {
     }
   }
 
-  #joinOrStart(object: RawObject<unknown>): Decoding {
+  #joinOrStart(object: RawObject<unknown>): PartialDecode {
     const current = this.#current?.deref();
     if (current !== undefined && needsDecoding(current.object)) return current;
     // The cache can move or reuse the bytes between two steps.
