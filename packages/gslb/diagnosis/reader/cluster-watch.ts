@@ -135,7 +135,10 @@ export class ClusterWatch {
     if (objects === undefined) return [];
     // Annotations outlive a rollback, so they are ignored if the operator is known to publish no state.
     const isStateKnown = objects.state?.isListed ?? (objects.namespaces.length === 0 && !this.isSearchDenied);
-    return this.index.update(objects, this.parsedState !== "missing" || !isStateKnown);
+    return this.index.update(objects, {
+      hasDecisions: this.parsedState !== "missing" || !isStateKnown,
+      ignoredGslbs: new Set(this.published?.ignoredGslbs),
+    });
   }
 
   /** Runs until the signal aborts. */

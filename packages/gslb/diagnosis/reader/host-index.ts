@@ -8,6 +8,16 @@ import { parseDecisions } from "../../src/status/decision-annotation.ts";
 import { localHosts, type GslbFault, type LocalHost, type LocalHosts } from "../local-hosts.ts";
 import type { ClusterObjects } from "./cluster-objects.ts";
 
+const noHosts: LocalHosts = { hosts: [], faults: [] };
+
+/** What the operator's published state says about how to read the objects. */
+interface OperatorFacts {
+  /** See `localHosts`. */
+  readonly hasDecisions: boolean;
+  /** The operator does not serve these, whatever their last status and DNSEndpoint say. */
+  readonly ignoredGslbs: ReadonlySet<string>;
+}
+
 /** One cluster's hosts, updated one Gslb or DNSEndpoint at a time. Keys are `namespace/name`. */
 export class HostIndex {
   readonly #log: Logger;
@@ -19,9 +29,9 @@ export class HostIndex {
   readonly #staticByKey = new Map<string, readonly string[]>();
   readonly #staticCounts = new Map<string, number>();
   /** The keys of the DNSEndpoints whose decisions are ignored. */
-  readonly #ignored = new Set<string>();
+  readonly #ignoredDecisions = new Set<string>();
   /** The arguments of the last `update`. */
-  #builtFrom: { readonly objects: ClusterObjects; readonly hasDecisions: boolean } | undefined;
+  #builtFrom: (OperatorFacts & { readonly objects: ClusterObjects }) | undefined;
 
   constructor(log: Logger) {
     this.#log = log;
@@ -44,7 +54,7 @@ export class HostIndex {
 
   /** Whether DNSEndpoints have decisions, although the operator's state was not found. */
   get hasIgnoredDecisions(): boolean {
-    return this.#ignored.size > 0;
+    return this.#ignoredDecisions.size > 0;
   }
 
   hasHostsFor(key: string): boolean {
@@ -69,13 +79,15 @@ export class HostIndex {
   }
 
   /**
-   * Applies the changed objects, or all objects if an argument differs from the last call.
+   * Applies the changed objects, or all objects if `objects` or `hasDecisions` differs from the last call.
    *
-   * @param hasDecisions see `localHosts`
    * @returns the hosts that may have changed
    */
-  update(objects: ClusterObjects, hasDecisions: boolean): readonly string[] {
-    const changedKeys = objects.takeChangedKeys();
+  update(objects: ClusterObjects, { hasDecisions, ignoredGslbs }: OperatorFacts): readonly string[] {
+    const ignoredBefore = this.#builtFrom?.ignoredGslbs ?? new Set();
+    const changedKeys = new Set(objects.takeChangedKeys());
+    for (const key of [...ignoredBefore, ...ignoredGslbs])
+      if (ignoredBefore.has(key) !== ignoredGslbs.has(key)) changedKeys.add(key);
     const isIncremental =
       this.#builtFrom?.objects === objects && this.#builtFrom.hasDecisions === hasDecisions;
     const keys = isIncremental
@@ -87,8 +99,8 @@ export class HostIndex {
           ...objects.gslbKeys(),
           ...objects.endpoints.keys(),
         ]);
-    if (!isIncremental) this.#ignored.clear();
-    this.#builtFrom = { objects, hasDecisions };
+    if (!isIncremental) this.#ignoredDecisions.clear();
+    this.#builtFrom = { objects, hasDecisions, ignoredGslbs };
     return [...keys].flatMap((key) => {
       const endpoint = objects.endpoints.get(key);
       // After a rollback, nothing answers for a deleted Gslb.
@@ -96,16 +108,16 @@ export class HostIndex {
         endpoint && (isLocalDnsEndpoint(endpoint) || (hasDecisions && deletedGslbIn(endpoint)))
           ? endpoint
           : undefined;
-      this.#ignored.delete(key);
+      this.#ignoredDecisions.delete(key);
       try {
-        if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignored.add(key);
-        const found = localHosts(objects.gslb(key), served, hasDecisions);
+        if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignoredDecisions.add(key);
+        const found = ignoredGslbs.has(key) ? noHosts : localHosts(objects.gslb(key), served, hasDecisions);
         const names = staticNames(served);
         return [...this.#set(key, found), ...this.#setStatic(key, names)];
       } catch (error) {
         // A CRD without a schema admits anything, and one such object must not hide the others.
         this.#log.warn("skipping a malformed Gslb or DNSEndpoint", { key, error });
-        return [...this.#set(key, { hosts: [], faults: [] }), ...this.#setStatic(key, [])];
+        return [...this.#set(key, noHosts), ...this.#setStatic(key, [])];
       }
     });
   }

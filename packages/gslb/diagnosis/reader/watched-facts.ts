@@ -96,13 +96,14 @@ function detailOf(watch: ClusterWatch): ClusterFacts["detail"] {
   return hasOldState || (index.hasHosts && objects?.endpoints.isListed === true) ? "basic" : "none";
 }
 
-function gslbsWithoutHosts({ objects, index }: ClusterWatch): readonly string[] {
+function gslbsWithoutHosts({ objects, index, published }: ClusterWatch): readonly string[] {
   if (objects === undefined) return [];
   const keys = [...objects.gslbKeys()].filter((key) => !index.hasHostsFor(key));
-  return Array.from(
-    objects.effectiveGslbs(keys),
-    (gslb) => `${objectKey(gslb.metadata)} (${whyNoHosts(gslb)})`,
-  ).sort();
+  const ignored = new Set(published?.ignoredGslbs);
+  return Array.from(objects.effectiveGslbs(keys), (gslb) => {
+    const key = objectKey(gslb.metadata);
+    return `${key} (${ignored.has(key) ? "the operator ignores it because of the memory budget" : whyNoHosts(gslb)})`;
+  }).sort();
 }
 
 /** Only an operator resolves a Gslb's reference to its hosts. */

@@ -21,6 +21,8 @@ export type DescribedOptions = Pick<
 /** The published name of each `PeerContact.mode`. */
 const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
 const overBudgetObjectsMax = 20;
+/** With the longest names, they take a sixth of the 1 MiB that a ConfigMap may have. */
+const ignoredGslbsMax = 500;
 const refusedKindRanks: Readonly<Record<string, number>> = {
   Zone: 0,
   Addresses: 0,
@@ -79,7 +81,12 @@ export function describeCluster(
   const readings = budgetReadings({ cache, budget, networkBudgets });
   const overBudget = overBudgetObjects(readings);
   const refusedGslbs = readings.get("records")?.refused.filter(({ kind }) => kind === "Gslb").length ?? 0;
-  const overBudgetGslbs = refusedGslbs + (cache.budget?.countIgnoredGslbs() ?? 0);
+  const ignored = cache.budget?.ignoredGslbs() ?? [];
+  const overBudgetGslbs = refusedGslbs + ignored.length;
+  const ignoredGslbs = ignored
+    .flatMap(({ key, served }) => (served === undefined ? [] : key))
+    .sort()
+    .slice(0, ignoredGslbsMax);
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -90,6 +97,7 @@ export function describeCluster(
     zones,
     ...(overBudget.length > 0 && { overBudget }),
     ...(overBudgetGslbs > 0 && { overBudgetGslbs }),
+    ...(ignoredGslbs.length > 0 && { ignoredGslbs }),
   };
 }
 

@@ -38,6 +38,8 @@ export interface ClusterState {
   readonly overBudget?: readonly OverBudgetObject[];
   /** How many Gslbs the budget refuses in whole or in part, or does not cache. Absent if there are none. */
   readonly overBudgetGslbs?: number;
+  /** Up to 500 Gslbs that are not cached although their status lists hosts, as `namespace/name`. Absent if there are none. */
+  readonly ignoredGslbs?: readonly string[];
   /** Absent if none is configured. */
   readonly witnesses?: readonly WitnessState[];
   /** The operator's own CRDs that have been deleted. Absent if there are none. */
@@ -162,6 +164,7 @@ const stateSchema = objectOf<ClusterState>({
     ),
   ),
   overBudgetGslbs: v.optional(finite),
+  ignoredGslbs: v.optional(strings),
   witnesses: v.optional(
     v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),
   ),

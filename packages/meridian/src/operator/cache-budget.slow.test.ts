@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
+import {
+  dnsEndpointType,
+  FleetReader,
+  gslbType,
+  readFleet,
+  type DnsEndpoint,
+  type Gslb,
+} from "@meridian/gslb";
 import {
   configMapType,
   endpointSliceType,
@@ -136,6 +143,28 @@ test("explain names a namespace that overflows the caches, and not its unrelated
   const { clusters } = await fleet.complete(view.host(host));
   for (const { problem } of [clusters[0]!, fleet.clusters.get("eu")!.operator.explain(host)])
     assert.match(problem!, /memory budget: an ignored object in namespace other \(.*demo\/typo/);
+});
+
+test("explain and status disregard the last status of each ignored Gslb, until it is served again", async () => {
+  const { fleet, client, settle, answer, createApp } = await open();
+  await settle(createApp("second"));
+  const setSize = async (count: number) => {
+    const body = { metadata: { annotations: { dense: ",".repeat(count) } } };
+    for (const name of ["app", "second"])
+      await settle(client().patch(gslbType, { namespace: "demo", name }, { type: "merge", body }));
+  };
+  const view = new FleetReader(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]);
+  const stop = new AbortController();
+  const running = view.run(stop.signal);
+  await setSize(30_000);
+  assert.deepEqual([answer("app"), answer("second"), view.rows()], [[], [], []]);
+  const { reason } = await fleet.complete(view.host(`second.${zone}`));
+  assert.match(reason, /^this host is not served; .*demo\/second \(the operator ignores it/);
+  await setSize(0);
+  const states = view.rows().map(({ state }) => state);
+  assert.deepEqual([answer("app"), answer("second"), states], [served, served, ["ok", "ok"]]);
+  stop.abort();
+  await fleet.complete(running);
 });
 
 test("the newest objects of a namespace that overflows the caches are ignored, and the same ones after a restart", async () => {

@@ -135,11 +135,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   /** Skips a legacy Gslb beside a canonical one with its name, because it has no effect. */
-  countIgnoredGslbs(): number {
+  ignoredGslbs(): readonly Pick<CacheDemand, "key" | "served">[] {
     const canonical = this.#gslbs.get(gslbType.group);
     return [...this.#gslbs.values()].flatMap((tracked) =>
-      missingKeys(tracked).filter((key) => tracked === canonical || canonical?.demands.has(key) !== true),
-    ).length;
+      missingKeys(tracked)
+        .filter((key) => tracked === canonical || canonical?.demands.has(key) !== true)
+        .map((key) => ({ key, served: tracked.demands.get(key)?.served })),
+    );
   }
 
   /** The size that the caches may have now. */
