@@ -21,7 +21,6 @@ export type DescribedOptions = Pick<
 /** The published name of each `PeerContact.mode`. */
 const modes = { copy: "transfer", questions: "polling", nothing: undefined } as const;
 const overBudgetObjectsMax = 20;
-/** With the longest names, they take a sixth of the 1 MiB that a ConfigMap may have. */
 const ignoredGslbsMax = 500;
 const refusedKindRanks: Readonly<Record<string, number>> = {
   Zone: 0,
@@ -84,7 +83,7 @@ export function describeCluster(
   const ignored = cache.budget?.ignoredGslbs() ?? [];
   const overBudgetGslbs = refusedGslbs + ignored.length;
   const ignoredGslbs = ignored
-    .flatMap(({ key, served }) => (served === undefined ? [] : key))
+    .flatMap(({ key, hasHosts }) => (hasHosts ? key : []))
     .sort()
     .slice(0, ignoredGslbsMax);
   return {

@@ -242,8 +242,10 @@ export function parseClusterState(object: Pick<ConfigMap, "data"> | undefined): 
   return parseDocument(object?.data?.[clusterStateKey], document);
 }
 
-/** The ConfigMap data that holds a state. Empty if it is too large. */
+/** The ConfigMap data that holds a state. Empty if it is too large even without `ignoredGslbs`, whose size tenants control. */
 export function clusterStateData(state: ClusterState): Readonly<Record<string, string>> {
   const text = JSON.stringify({ format: document.format, ...state });
-  return utf8Length(text) > document.bytesMax ? {} : { [clusterStateKey]: text };
+  if (utf8Length(text) <= document.bytesMax) return { [clusterStateKey]: text };
+  const { ignoredGslbs, ...rest } = state;
+  return ignoredGslbs === undefined ? {} : clusterStateData(rest);
 }

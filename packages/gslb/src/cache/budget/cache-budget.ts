@@ -134,13 +134,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     };
   }
 
-  /** Skips a legacy Gslb beside a canonical one with its name, because it has no effect. */
-  ignoredGslbs(): readonly Pick<CacheDemand, "key" | "served">[] {
+  /** The Gslbs that exist but are not cached. A legacy Gslb is skipped if a canonical one has its name. */
+  ignoredGslbs(): readonly { readonly key: string; readonly hasHosts: boolean }[] {
     const canonical = this.#gslbs.get(gslbType.group);
     return [...this.#gslbs.values()].flatMap((tracked) =>
       missingKeys(tracked)
         .filter((key) => tracked === canonical || canonical?.demands.has(key) !== true)
-        .map((key) => ({ key, served: tracked.demands.get(key)?.served })),
+        .map((key) => ({ key, hasHosts: tracked.demands.get(key)?.served !== undefined })),
     );
   }
 
