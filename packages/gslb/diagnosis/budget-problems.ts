@@ -30,6 +30,25 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
     });
 }
 
+/** The problem of a host whose Gslb the cluster ignores. Peers report only that the cluster has no Gslb for it. */
+export function ignoredGslbProblems(cluster: ClusterFacts, host: string): readonly Problem[] {
+  const gslb = cluster.ignoredGslbOf(host);
+  if (gslb === undefined) return [];
+  return [
+    {
+      severity: "error",
+      reason: "OverBudget",
+      cluster: cluster.name,
+      message: `in ${cluster.name}, ${ignoredGslbText(gslb)}`,
+      remedy: `${shrinkAdvice("Gslb", "cache")}, or raise the limits that "meridian status" names.`,
+    },
+  ];
+}
+
+export function ignoredGslbText(gslb: string): string {
+  return `Gslb ${gslb} has this host, but is ignored because its namespace exceeds the memory budget`;
+}
+
 function shrinkAdvice(kind: string, limit: string): string {
   if (limit === "cache") return "Delete or shrink objects in that namespace";
   if (kind === "Addresses") return "Expose fewer addresses";

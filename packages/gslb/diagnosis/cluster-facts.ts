@@ -31,6 +31,8 @@ export interface ClusterFacts extends Pick<
   /** Problems with reading the cluster, and with its operator's process. */
   readonly problems: readonly Problem[];
   host(name: string): LocalHost | undefined;
+  /** The Gslb that lists the host, but that the operator ignores because of the memory budget, as `namespace/name`. */
+  ignoredGslbOf(host: string): string | undefined;
   /** Whether a plain DNSEndpoint has records at the name. */
   hasStaticRecords(name: string): boolean;
   /** Those DNSEndpoints, as `namespace/name`. Takes time in proportion to all their names. */
@@ -60,6 +62,7 @@ export function unreadCluster(name: string): ClusterFacts {
     gslbsWithoutHosts: () => [],
     problems: [],
     host: () => undefined,
+    ignoredGslbOf: () => undefined,
     hasStaticRecords: () => false,
     staticSources: () => [],
   };

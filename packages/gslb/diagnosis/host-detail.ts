@@ -6,6 +6,7 @@ import { removalsSince } from "../src/state/stored-history.ts";
 import { overBudgetHint } from "../src/text/over-budget.ts";
 import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
+import { ignoredGslbProblems, ignoredGslbText } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems } from "./difference-problems.ts";
 import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
@@ -54,6 +55,9 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   const requested = canonicalName(request.name);
   const subject = requested === host ? host : `${requested} (wildcard ${host})`;
   const common = { host, ...hostHeadline(subject, explanations), clusters };
+  const ignored = facts.flatMap((cluster) =>
+    cluster.state === "reachable" ? ignoredGslbProblems(cluster, host) : [],
+  );
   if (row === undefined) {
     const knownHosts = [...request.hosts].sort().slice(0, knownHostsMax);
     const removals = facts.flatMap(({ history }) =>
@@ -67,7 +71,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     const isStatic = facts.some((cluster) => cluster.hasStaticRecords(host));
     const unknown = isGone ? `${subject} is no longer served` : common.answer;
     const answer = isStatic ? `${subject} has no Gslb` : unknown;
-    return { ...common, answer, reason: reason + removal, problems: [], knownHosts };
+    return { ...common, answer, reason: reason + removal, problems: ignored, knownHosts };
   }
   const differences = differenceProblems([row]);
   const faults = answers.flatMap(({ cluster }) =>
@@ -85,7 +89,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     ...(lacking.length > 0 && { answer: `${common.answer}, but is NXDOMAIN in ${listed(lacking)}` }),
     ...(row.grace && { reason: `${common.reason}; ${graceText(row.grace)}` }),
     row,
-    problems: worstFirst([...hostProblems([row]), ...differences, ...faults]).map((problem) =>
+    problems: worstFirst([...ignored, ...hostProblems([row]), ...differences, ...faults]).map((problem) =>
       withStartTime(problem, facts),
     ),
   };
@@ -120,6 +124,8 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
   });
   if (sources.length > 0)
     return `this name has static records in DNSEndpoint ${truncatedList(sources, gslbsMax)}`;
+  const ignored = cluster.ignoredGslbOf(host);
+  if (ignored !== undefined) return ignoredGslbText(ignored);
   const peers = published?.zones.find(({ zone }) => zone === zoneOf(host, zones ?? []))?.peers ?? [];
   const hints = [
     overBudgetHint(published?.overBudget),

@@ -14,7 +14,7 @@ const noHosts: LocalHosts = { hosts: [], faults: [] };
 interface OperatorFacts {
   /** See `localHosts`. */
   readonly hasDecisions: boolean;
-  /** The operator does not serve these, whatever their last status and DNSEndpoint say. */
+  /** The Gslbs that the operator does not cache, so that their status and DNSEndpoint are outdated. */
   readonly ignoredGslbs: ReadonlySet<string>;
 }
 
@@ -79,7 +79,8 @@ export class HostIndex {
   }
 
   /**
-   * Applies the changed objects, or all objects if `objects` or `hasDecisions` differs from the last call.
+   * Applies the changed objects, and the Gslbs that have entered or left `ignoredGslbs`. Applies all objects if `objects` or
+   * `hasDecisions` differs from the last call.
    *
    * @returns the hosts that may have changed
    */

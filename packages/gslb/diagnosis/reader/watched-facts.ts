@@ -1,5 +1,6 @@
 import { findCondition, objectKey } from "@meridian/kube";
 import { parseFleetState } from "../../src/fleet/fleet-state-object.ts";
+import { canonicalName } from "../../src/names/dns-name.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
@@ -70,6 +71,7 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
     gslbsWithoutHosts: () => gslbsWithoutHosts(watch),
     problems: [],
     host: (host) => index.get(host),
+    ignoredGslbOf: (host) => published?.ignoredGslbs?.find((key) => listsHost(objects?.gslb(key), host)),
     hasStaticRecords: (host) => index.hasStaticRecords(host),
     staticSources: (host) => index.staticSources(host),
   };
@@ -98,12 +100,16 @@ function detailOf(watch: ClusterWatch): ClusterFacts["detail"] {
 
 function gslbsWithoutHosts({ objects, index, published }: ClusterWatch): readonly string[] {
   if (objects === undefined) return [];
-  const keys = [...objects.gslbKeys()].filter((key) => !index.hasHostsFor(key));
   const ignored = new Set(published?.ignoredGslbs);
-  return Array.from(objects.effectiveGslbs(keys), (gslb) => {
-    const key = objectKey(gslb.metadata);
-    return `${key} (${ignored.has(key) ? "the operator ignores it because of the memory budget" : whyNoHosts(gslb)})`;
-  }).sort();
+  const keys = [...objects.gslbKeys()].filter((key) => !index.hasHostsFor(key) && !ignored.has(key));
+  return Array.from(
+    objects.effectiveGslbs(keys),
+    (gslb) => `${objectKey(gslb.metadata)} (${whyNoHosts(gslb)})`,
+  ).sort();
+}
+
+function listsHost(gslb: Gslb | undefined, host: string): boolean {
+  return Object.keys(gslb?.status?.serviceHealth ?? {}).some((name) => canonicalName(name) === host);
 }
 
 /** Only an operator resolves a Gslb's reference to its hosts. */

@@ -17,6 +17,7 @@ import {
   namespaceType,
 } from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { DrainTestFleet } from "../testdata/drain-fleet.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
 const zone = "cloud.example.com";
@@ -159,13 +160,30 @@ test("explain and status disregard the last status of each ignored Gslb, until i
   await setSize(30_000);
   assert.deepEqual([answer("app"), answer("second"), view.rows()], [[], [], []]);
   const { reason } = await fleet.complete(view.host(`second.${zone}`));
-  assert.match(reason, /^this host is not served; .*demo\/second \(the operator ignores it/);
+  assert.match(
+    reason,
+    /^Gslb demo\/second has this host, but is ignored because its namespace exceeds the memory/,
+  );
   await setSize(0);
   const states = view.rows().map(({ state }) => state);
   assert.deepEqual([answer("app"), answer("second"), states], [served, served, ["ok", "ok"]]);
   stop.abort();
   await fleet.complete(running);
 });
+
+for (const kind of ["keyed", "keyless"] as const)
+  test(`explain leads with the ignored Gslb of a host that a ${kind} peer still serves`, async () => {
+    const settings = { eu: { MERIDIAN_BUDGET_CACHE_MIB: "1" } };
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, {}, settings);
+    await fleet.annotate("eu", "main", { dense: ",".repeat(30_000) });
+    await fleet.pass(90_000);
+    const sources = [...fleet.clusters].map(([name, { client }]) => ({ name, client }));
+    const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
+    const { problems } = await fleet.complete(view.host(`main.${zone}`));
+    assert.equal(fleet.answer("us", "main"), "us");
+    assert.match(problems[0]!.message, /^in eu, Gslb demo\/main has this host, but is ignored/);
+    assert.match(problems[0]!.remedy, /^Delete or shrink objects in that namespace/);
+  });
 
 test("the newest objects of a namespace that overflows the caches are ignored, and the same ones after a restart", async () => {
   const { fleet, client, settle, createApp, answer, restart, refused, cachedIngresses, flood } = await open();
