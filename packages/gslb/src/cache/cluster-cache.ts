@@ -132,9 +132,11 @@ export class ClusterCache implements ReferenceSource {
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
     const slices = this.sliceSummaries(key);
-    return memoizeOnList(slices, ["backend", this.services.versionOf(key), ports], () =>
+    const backend = memoizeOnList(slices, ["backend", this.services.versionOf(key), ports], () =>
       backendState(this.services.lister.get(key), slices, ports),
     );
+    const isIgnored = backend.state === "notFound" && this.omission(this.services.type, key) !== undefined;
+    return isIgnored ? { ...backend, isIgnored } : backend;
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {

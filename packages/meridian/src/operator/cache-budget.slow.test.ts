@@ -15,6 +15,7 @@ import {
   findCondition,
   ingressType,
   namespaceType,
+  serviceType,
 } from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { DrainTestFleet } from "../testdata/drain-fleet.ts";
@@ -352,6 +353,20 @@ test("a Gslb whose Ingress is ignored keeps its hosts until that Ingress is dele
   }
   await settle(client().delete(ingressType, ref), 120_000);
   assert.deepEqual(answer("app"), []);
+});
+
+test("a Service that is ignored is not reported as missing until it is deleted", async () => {
+  const { client, settle, answer, problems } = await open();
+  const ref = { namespace: "demo", name: "app" };
+  const ports = Array.from({ length: 19_000 }, (_, index) => ({ name: `p${index}`, port: 80 + index }));
+  const unhealthy = async () => (await problems()).find(({ reason }) => reason === "Unhealthy")!;
+  await settle(client().patch(serviceType, ref, { type: "merge", body: { spec: { ports } } }));
+  const { message, remedy } = await unhealthy();
+  assert.deepEqual(answer("app"), []);
+  assert.match(message, /Service demo\/app is ignored, because its namespace exceeds/);
+  assert.match(remedy, /^Delete unused objects in that namespace/);
+  await settle(client().delete(serviceType, ref));
+  assert.match((await unhealthy()).message, /Service demo\/app not found/);
 });
 
 test("a Gslb's own DNSEndpoint is written again although it is ignored for its size", async () => {
