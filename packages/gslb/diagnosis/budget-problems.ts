@@ -1,4 +1,5 @@
 import { formatTime } from "@meridian/kube";
+import type { OverBudgetObject } from "../src/resources/budget-reading.ts";
 import { overBudgetKey } from "../src/state/fault-times.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
@@ -6,10 +7,10 @@ import type { Problem } from "./fleet-model.ts";
 /** The objects that exceed a cluster's memory budget. A refused Gslb is left out, because its condition says the same. */
 export function budgetProblems({ name, published }: ClusterFacts): readonly Problem[] {
   const { overBudget = [], overBudgetGslbs = 0 } = published ?? {};
-  // Ignored objects of other kinds may serve no names, and neither may a legacy or deleted Gslb.
-  const lacksNames = (kind: string, limit: string): boolean =>
+  // Other ignored objects may serve no names, and neither may a legacy or deleted Gslb.
+  const lacksNames = ({ kind, limit, hasStaticRecords = false }: OverBudgetObject): boolean =>
     limit === "cache"
-      ? kind === "Gslb" && overBudgetGslbs > 0
+      ? hasStaticRecords || (kind === "Gslb" && overBudgetGslbs > 0)
       : limit !== "map" && (kind === "Zone" || kind === "DNSEndpoint");
   return overBudget
     .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache" || limit === "map")
@@ -17,7 +18,7 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
       const { kind, limit, message } = object;
       const since = published?.since?.[overBudgetKey(object)];
       return {
-        severity: lacksNames(kind, limit) ? "error" : "warning",
+        severity: lacksNames(object) ? "error" : "warning",
         reason: "OverBudget",
         cluster: name,
         message: `in ${name}, ${message}`,

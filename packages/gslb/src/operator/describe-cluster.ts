@@ -102,15 +102,22 @@ export function describeCluster(
 
 /** Refused Gslbs come last, because their conditions report them too. Ignored ones get no condition. */
 export function overBudgetObjects(readings: ReadonlyMap<string, BudgetReading>): readonly OverBudgetObject[] {
-  const rank = ({ kind, limit }: OverBudgetObject): number => {
-    if (limit === "cache" && kind === "Gslb") return 0;
+  const rank = ({ kind, limit, hasStaticRecords = false }: OverBudgetObject): number => {
+    if (limit === "cache" && (kind === "Gslb" || hasStaticRecords)) return 0;
     return limit === "cache" || limit === "map" ? 1 : refusedKindRanks[kind]!;
   };
   return [...readings.values()]
     .flatMap(({ refused }) => refused)
     .sort((a, b) => rank(a) - rank(b) || (a.message < b.message ? -1 : 1))
     .slice(0, overBudgetObjectsMax)
-    .map(({ kind, namespace, name, limit, message }) => ({ kind, namespace, name, limit, message }));
+    .map(({ kind, namespace, name, limit, message, hasStaticRecords }) => ({
+      kind,
+      namespace,
+      name,
+      limit,
+      message,
+      ...omitUndefined({ hasStaticRecords }),
+    }));
 }
 
 function describeLink(

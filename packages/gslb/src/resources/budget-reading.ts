@@ -24,6 +24,8 @@ export interface OverBudgetObject {
   readonly limit: string;
   /** Names the object, the limit and the remedy. */
   readonly message: string;
+  /** Set for the limit `cache` if the ignored objects of the namespace include static records. */
+  readonly hasStaticRecords?: boolean;
 }
 
 /** The remedy for the limits that follow the cache budget. */

@@ -160,6 +160,7 @@ const stateSchema = objectOf<ClusterState>({
         name: v.string(),
         limit: v.string(),
         message: v.string(),
+        hasStaticRecords: v.optional(v.boolean()),
       }),
     ),
   ),

@@ -369,6 +369,27 @@ test("a Service that is ignored is not reported as missing until it is deleted",
   assert.match((await unhealthy()).message, /Service demo\/app not found/);
 });
 
+test("status reports an error for ignored static records, whichever object of their namespace it names", async () => {
+  const { client, settle, answer, status, refused } = await open();
+  const create = (name: string, count: number, labels: Record<string, string>) => {
+    const endpoints = Array.from({ length: count }, (_, index) => ({
+      dnsName: `${name}${index}.${zone}`,
+      recordType: "A",
+      targets: served,
+    }));
+    const metadata = { namespace: "other", name, labels };
+    const type = { apiVersion: "externaldns.k8s.io/v1alpha1", kind: "DNSEndpoint" };
+    return settle(client().create<DnsEndpoint>(dnsEndpointType, { ...type, metadata, spec: { endpoints } }));
+  };
+  await create("foreign", 15_000, {});
+  assert.deepEqual([refused(), await status()], [["DNSEndpoint other/foreign"], [undefined, []]]);
+  await create("static", 1, { "k8gb.io/dnstype": "local" });
+  assert.deepEqual(
+    [answer("static0"), refused(), await status()],
+    [[], ["DNSEndpoint other/foreign"], [undefined, ["OverBudget"]]],
+  );
+});
+
 test("a Gslb's own DNSEndpoint is written again although it is ignored for its size", async () => {
   const { fleet, client, settle, answer, refused } = await open();
   const ref = { namespace: "demo", name: "app" };

@@ -112,6 +112,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   /** Names one omitted object of each namespace. */
   get reading(): BudgetReading {
+    const withStaticRecords = new Set(
+      [...this.#tracked.values()].flatMap(missingStaticKeys).map(namespaceOf),
+    );
     const refused = [...this.#reported].map(([namespace, demand]) => {
       const { kind, key } = demand;
       return {
@@ -122,6 +125,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         message: this.#cutoffs.has(namespace)
           ? this.#describe(demand)
           : `${kind} ${key} is ignored until the operator has fetched it again, within three minutes; its namespace fits the cache budget now`,
+        ...(withStaticRecords.has(namespace) && { hasStaticRecords: true }),
       };
     });
     const truncated = [...this.#tracked.values()].flatMap(({ truncations }) => truncations.refused);
@@ -493,4 +497,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 /** The objects that exist but cannot be read from the informer. */
 function missingKeys({ informer, omitted, returning }: Tracked): readonly string[] {
   return [...new Set([...omitted, ...returning])].filter((key) => !informer.lister.has(key));
+}
+
+/** The DNSEndpoints with static records among `missingKeys`. */
+function missingStaticKeys(tracked: Tracked): readonly string[] {
+  if (tracked.informer.type.kind !== dnsEndpointType.kind) return [];
+  return missingKeys(tracked).filter((key) => (tracked.demands.get(key)?.staticBytes ?? 0) > 0);
 }
