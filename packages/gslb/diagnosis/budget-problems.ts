@@ -38,7 +38,7 @@ export function ignoredGslbProblems(cluster: ClusterFacts, host: string): readon
   return [
     {
       severity: "error",
-      reason: "OverBudget",
+      reason: "GslbIgnored",
       cluster: cluster.name,
       message: `in ${cluster.name}, ${ignoredGslbText(gslb)}`,
       remedy: `${shrinkAdvice("Gslb", "cache")}, or raise the limits that "meridian status" names.`,

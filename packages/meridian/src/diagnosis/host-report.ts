@@ -46,7 +46,7 @@ export interface ClusterSection {
 
 /** What `explain` found, and its JSON output. */
 export interface HostReport extends Pick<HostDetail, "host" | "answer" | "reason" | "groups" | "knownHosts"> {
-  /** Why clusters answer differently. Absent if they agree. */
+  /** Why clusters answer differently, or ignore the host's Gslb. Absent if there is no such problem. */
   readonly problems?: readonly Problem[];
   readonly clusters: readonly ClusterSection[];
 }
@@ -56,6 +56,9 @@ export interface HostRequest {
   /** Returns a DNS server's live answers, or none if no query was requested. */
   readonly query: (server: Endpoint | undefined) => Promise<readonly ServedAnswer[]>;
 }
+
+/** The problems that are shown above the answer. The others appear in the clusters' sections. */
+const leadingReasons: readonly string[] = ["GslbIgnored", "AnswersDiffer", "DuplicateGeoTag"];
 
 /** The problems that mean that a cluster's explanation may lack something. */
 const partialReasons: readonly string[] = [
@@ -93,9 +96,7 @@ export async function readHostReport(
   const hasGslb =
     detail.row !== undefined || clusters.some(({ explanation }) => explanation?.gslb !== undefined);
   const isOtherName = isRead && !hasGslb && knownHosts === undefined;
-  const problems = detail.problems.filter(
-    ({ reason }) => reason === "AnswersDiffer" || reason === "DuplicateGeoTag",
-  );
+  const problems = detail.problems.filter(({ reason }) => leadingReasons.includes(reason));
   return {
     host,
     answer: isOtherName ? `${host} is not load balanced` : detail.answer,

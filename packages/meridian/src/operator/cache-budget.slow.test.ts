@@ -182,6 +182,7 @@ for (const kind of ["keyed", "keyless"] as const)
     const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
     const { problems } = await fleet.complete(view.host(`main.${zone}`));
     assert.equal(fleet.answer("us", "main"), "us");
+    assert.equal(problems[0]!.reason, "GslbIgnored");
     assert.match(problems[0]!.message, /^in eu, Gslb demo\/main has this host, but is ignored/);
     assert.match(problems[0]!.remedy, /^Delete or shrink objects in that namespace/);
   });
