@@ -180,7 +180,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
 
   for (const [name, limitMiB, options, expected] of [
     ["gets 70% of 512 MiB", 512, "", "358"],
-    ["is left alone under 256 MiB", 256, "", undefined],
+    ["gets 70% of 256 MiB", 256, "", "179"],
+    ["leaves 48 of 128 MiB", 128, "", "80"],
     ["is left alone if NODE_OPTIONS sets it", 512, "--max-old-space-size=300", undefined],
   ] as const)
     test(`the operator's heap ${name}`, async () => {

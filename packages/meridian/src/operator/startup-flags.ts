@@ -1,5 +1,7 @@
 /** Node itself, the DNS server's threads and the snapshot need the rest. */
 const heapShare = 0.7;
+/** They need at least this much, which is more than the rest of a small container. */
+const nonHeapBytes = 48 * 2 ** 20;
 /** Node starts this many threads for V8, however few cores there are. */
 const defaultPoolSize = 4;
 /** With one thread, collections fall behind at a full budget, which raises the memory peak. */
@@ -22,15 +24,23 @@ export function startupFlags({
   cores,
 }: ProcessLimits): readonly string[] {
   if (!(memoryLimitBytes > 0)) return [];
+  const isGiven = (name: string): boolean => given.replaceAll("_", "-").includes(name);
   const flags = new Map<string, number>();
-  // V8 takes half of the memory, which is less than a full budget of Gslbs needs during a failover.
-  // In a very large container it takes less, and that is enough.
-  const heapBytes = heapShare * memoryLimitBytes;
-  if (heapBytes > heapLimitBytes && heapBytes <= 2 * heapLimitBytes)
+  const heapBytes = heapBytesFor(memoryLimitBytes);
+  // In a very large container V8 takes far less, and that is enough.
+  if (heapBytes <= 2 * heapLimitBytes && !isGiven("--max-heap-size"))
     flags.set("--max-old-space-size", Math.floor(heapBytes / 2 ** 20));
   // All threads of the pool run during a major garbage collection. With too few cores, they delay the main thread.
   if (cores <= defaultPoolSize) flags.set("--v8-pool-size", Math.max(poolSizeMin, cores - 1));
-  return [...flags].flatMap(([name, value]) =>
-    given.replaceAll("_", "-").includes(name) ? [] : `${name}=${value}`,
-  );
+  return [...flags].flatMap(([name, value]) => (isGiven(name) ? [] : `${name}=${value}`));
+}
+
+/**
+ * V8's own limit is half of the memory, and at least 256 MiB. Half is less than a full budget of Gslbs needs during a failover.
+ * 256 MiB is too much for a small container: during a major garbage collection, V8 lets the heap grow halfway to its limit.
+ */
+function heapBytesFor(memoryLimitBytes: number): number {
+  const bytes = Math.min(heapShare * memoryLimitBytes, memoryLimitBytes - nonHeapBytes);
+  // A heap of less than half would lower the memory budget.
+  return Math.max(bytes, memoryLimitBytes / 2);
 }
