@@ -194,6 +194,24 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
       assert.equal(/flags: --max-old-space-size=(\d+)/.exec(container.log())?.[1], expected);
     });
 
+  for (const [limitMiB, count] of [
+    [256, 17_000],
+    [128, 8_500],
+  ] as const)
+    test(`the operator loads a geo map that is just within the YAML limit for ${limitMiB} MiB`, async () => {
+      await using cluster = await startLimitsCluster(image);
+      await createApplication(cluster);
+      const networks = Array.from(
+        { length: count },
+        (_, at) => `  10.${at >> 8}.${at & 255}.0/24: [eu, us]\n`,
+      );
+      await writeFile(`${folder}/geo.yaml`, `networks:\n${networks.join("")}`);
+      await cluster.kubectl(`-n e2e create configmap meridian-geo-map --from-file=${folder}/geo.yaml`);
+      await using operator = await cluster.startOperator({ memoryLimitBytes: limitMiB * 2 ** 20 });
+      await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+      assert.match(await operator.metrics(), new RegExp(`^meridian_dns_geo_map_entries ${count}$`, "m"));
+    });
+
   test("the operator reports a peer that is too large, and keeps answering", async () => {
     const port = await freePort();
     await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port);

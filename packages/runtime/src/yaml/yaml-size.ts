@@ -3,6 +3,8 @@ import { Lexer } from "yaml";
 
 /** The parser's peak memory per token. Measured: 540 for a long list, 580 for a mapping, and up to 1,200 for errors. */
 const tokenBytes = 768;
+/** Node's heap limit in any container of up to 512 MiB. */
+const defaultHeapBytesMin = 256 * 2 ** 20;
 /** A line costs less than a token, even inside a scalar. */
 const linesPerToken = 4;
 const charactersPerToken = 128;
@@ -17,7 +19,11 @@ const withoutNode = /^[\s\u0002\u0018\u001f]/;
 
 /** The number of tokens that can be parsed in half of the memory that this process may use. */
 export function tokensThatFit(): number {
-  const bytes = Math.min(getHeapStatistics().heap_size_limit, process.constrainedMemory() || Infinity);
+  const limitBytes = process.constrainedMemory() || Infinity;
+  const heapBytes = getHeapStatistics().heap_size_limit;
+  // A heap that was reduced to fit a small container holds as much as a larger one did there.
+  const isFitted = heapBytes >= limitBytes / 2;
+  const bytes = Math.min(limitBytes, isFitted ? Math.max(heapBytes, defaultHeapBytesMin) : heapBytes);
   return Math.floor(bytes / 2 / tokenBytes);
 }
 
