@@ -47,7 +47,7 @@ export function ignoredGslbProblems(cluster: ClusterFacts, host: string): readon
 }
 
 export function ignoredGslbText(gslb: string): string {
-  return `Gslb ${gslb} has this host, but is ignored because its namespace exceeds the memory budget`;
+  return `Gslb ${gslb} lists this host, but is ignored because its namespace exceeds the memory budget`;
 }
 
 function shrinkAdvice(kind: string, limit: string): string {

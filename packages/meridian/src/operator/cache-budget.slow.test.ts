@@ -163,7 +163,7 @@ test("explain and status disregard the last status of each ignored Gslb, until i
   const { reason } = await fleet.complete(view.host(`second.${zone}`));
   assert.match(
     reason,
-    /^Gslb demo\/second has this host, but is ignored because its namespace exceeds the memory/,
+    /^Gslb demo\/second lists this host, but is ignored because its namespace exceeds the memory/,
   );
   await setSize(0);
   const states = view.rows().map(({ state }) => state);
@@ -183,7 +183,7 @@ for (const kind of ["keyed", "keyless"] as const)
     const { problems } = await fleet.complete(view.host(`main.${zone}`));
     assert.equal(fleet.answer("us", "main"), "us");
     assert.equal(problems[0]!.reason, "GslbIgnored");
-    assert.match(problems[0]!.message, /^in eu, Gslb demo\/main has this host, but is ignored/);
+    assert.match(problems[0]!.message, /^in eu, Gslb demo\/main lists this host, but is ignored/);
     assert.match(problems[0]!.remedy, /^Delete or shrink objects in that namespace/);
   });
 

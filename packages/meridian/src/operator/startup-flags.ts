@@ -1,6 +1,6 @@
 /** Node itself, the DNS server's threads and the snapshot need the rest. */
 const heapShare = 0.7;
-/** They need at least this much, which is more than the rest of a small container. */
+/** Reserved outside the heap, unless that leaves the heap less than half. */
 const nonHeapBytes = 48 * 2 ** 20;
 /** Node starts this many threads for V8, however few cores there are. */
 const defaultPoolSize = 4;

@@ -4,7 +4,7 @@ import { addressesOf, hasTargets, isPrivateAddress } from "../../names/address-f
 import { addressFilterAnnotation } from "../../policy/address-filter.ts";
 import { internalAnswersAnnotation } from "../../policy/internal-answers.ts";
 import { unknownAnnotations } from "../../policy/known-annotations.ts";
-import { cacheOmissionText } from "../../resources/budget-reading.ts";
+import { cacheOmissionText, raiseCacheLimit } from "../../resources/budget-reading.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Steps } from "../../tasks/steps.ts";
@@ -230,7 +230,7 @@ function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): strin
   if (isBlockedByUnverifiable(plan)) return `${host} is ${health}: ${unverifiableAdvice(unverifiable)}`;
   const ignored = services.filter(({ isIgnored = false }) => isIgnored).map(objectKey);
   if (ignored.length > 0)
-    return `${host} is ${health}: Service ${truncatedList(ignored)} is ignored, ${cacheOmissionText} the memory for informer caches (see "meridian status")`;
+    return `${host} is ${health}: Service ${truncatedList(ignored)} is ignored, ${cacheOmissionText} the memory for informer caches; delete or shrink objects there, or ${raiseCacheLimit}`;
   const short = services.find(({ requiredEndpoints }) => requiredEndpoints !== undefined);
   // The counts are left out because they change with every Pod. `explain` shows them.
   if (short !== undefined && minReady !== undefined)
