@@ -195,8 +195,8 @@ describe("limits under a cgroup", { skip: (await imageAbsence()) ?? false }, () 
     });
 
   for (const [limitMiB, count] of [
-    [256, 17_000],
-    [128, 8_500],
+    [256, 23_000],
+    [128, 11_500],
   ] as const)
     test(`the operator loads a geo map that is just within the YAML limit for ${limitMiB} MiB`, async () => {
       await using cluster = await startLimitsCluster(image);
