@@ -272,6 +272,30 @@ test("a transform is applied, and its failure is only logged", async () => {
   assert.equal(informer.status.handlerErrors, 1);
 });
 
+test("transformLarge gets only large objects, and one that it keeps or fails on is cached whole", async () => {
+  const long = "x".repeat(2_000);
+  const transform = (object: ConfigMap): ConfigMap => {
+    if (object.metadata.name === "failed") fail();
+    return object.metadata.name === "kept" ? object : { ...object, data: { v: "short" } };
+  };
+  const { apiServer, informer, start, pass } = await informerHarness({
+    transformLarge: { aboveBytes: 1_000, transform },
+  });
+  for (const name of ["listed", "kept", "failed"]) apiServer.put(name, { v: long });
+  apiServer.put("small", { v: "small" });
+  start();
+  await pass(1000);
+  apiServer.put("watched", { v: long });
+  await pass(1000);
+  assert.deepEqual(
+    ["listed", "watched", "small", "kept", "failed"].map(
+      (name) => informer.lister.get(`n/${name}`)?.data?.["v"],
+    ),
+    ["short", "short", "small", long, long],
+  );
+  assert.equal(informer.status.handlerErrors, 1);
+});
+
 test("a stopped informer calls no handler, stays readable, and resumes from its cache", async () => {
   const { apiServer, informer, start, stop, pass, isEqual, simulation } = await informerHarness();
   apiServer.put("a", { v: "1" });

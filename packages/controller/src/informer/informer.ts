@@ -21,7 +21,7 @@ import type { Change } from "./delivery.ts";
 import { HandlerListener } from "./handler-listener.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { IndexFunction, Lister } from "./lister.ts";
-import { RawCache } from "./raw-cache.ts";
+import { RawCache, type LargeTransform } from "./raw-cache.ts";
 import { SlicedDecoder } from "./sliced-decoder.ts";
 import { VersionWaiters } from "./version-waiters.ts";
 
@@ -62,6 +62,11 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
    * resource version. Any transform except `dropManagedFields` decodes and re-encodes each object on arrival.
    */
   readonly transform?: (object: T) => T;
+  /**
+   * A further transform for objects of over `aboveBytes`, so that smaller ones cost nothing. An object that it returns unchanged
+   * is not encoded again.
+   */
+  readonly transformLarge?: LargeTransform<T>;
   /** Omits objects from the cache. Each object is then decoded on arrival. Default: all are cached. */
   readonly filter?: CacheFilter<T>;
   /** Default resync period for handlers, in milliseconds (at least 1000). Default: no resync. */
@@ -199,6 +204,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
     this.#cache = new RawCache<T>({
       type,
       transform: options.transform,
+      transformLarge: options.transformLarge,
       omitSpecAboveBytes: options.omitSpecAboveBytes,
       onTransformError: (error, about) => this.#report("transform failed", error, about),
       onIndexError: (error, about) => this.#report("index function failed", error, about),

@@ -12,9 +12,16 @@ import { ObjectStore, type OnIndexError } from "./object-store.ts";
 import { SlabArena } from "./slab-arena.ts";
 import type { CompleteObject, DecodeMethod, Decoding, RawObject } from "./raw-object.ts";
 
+/** See `InformerOptions.transformLarge`. */
+export interface LargeTransform<T> {
+  readonly aboveBytes: number;
+  transform(object: T): T;
+}
+
 export interface RawCacheOptions<T> extends Omit<Decoding, "complete"> {
   readonly type: ResourceType;
   readonly transform: ((object: T) => T) | undefined;
+  readonly transformLarge?: LargeTransform<T> | undefined;
   readonly onTransformError: (error: unknown, about: { readonly key: string }) => void;
   readonly onIndexError: OnIndexError;
 }
@@ -78,16 +85,27 @@ export class RawCache<T extends ObjectLike> {
 
   /** Transforms an object and copies it into the arena. Pass the existing `key` string, if any, to share it. */
   keep(reading: ObjectReading, key: string = reading.key): RawObject<T> {
+    const object = this.#keepTransformed(reading, key);
+    const { transformLarge } = this.#options;
+    if (transformLarge === undefined || object.length <= transformLarge.aboveBytes) return object;
+    const smaller = this.#keepResult(reading, key, () => {
+      const whole = object.decode();
+      const value = transformLarge.transform(whole);
+      return value === whole ? undefined : value;
+    });
+    if (smaller !== undefined) this.release(object);
+    return smaller ?? object;
+  }
+
+  #keepTransformed(reading: ObjectReading, key: string): RawObject<T> {
     const { transform } = this.#options;
     if (transform === undefined) return this.#keepWithDecoded(reading, key, reading.decoded);
     const cut = transform === dropManagedFields ? this.#cut(reading) : undefined;
     if (cut !== undefined)
       return this.#keepWithDecoded(cut, key, reading.decoded && transform(reading.decoded as T));
-    const shaped = this.#transformed(reading, transform);
-    if (shaped === undefined) return this.#arena.put(reading, key);
-    const object = this.#arena.put(shaped.reading, key);
-    object.remember(shaped.value);
-    return object;
+    return (
+      this.#keepResult(reading, key, () => transform(this.#decode(reading))) ?? this.#arena.put(reading, key)
+    );
   }
 
   /** Adds an object that has already been transformed. */
@@ -110,20 +128,20 @@ export class RawCache<T extends ObjectLike> {
     return this.#complete(decoded === undefined ? format.decode(bytes, start, end) : { ...decoded }) as T;
   }
 
-  /** If the transform fails, the object is cached untransformed, which is better than omitting it. */
-  #transformed(
-    reading: ObjectReading,
-    transform: (object: T) => T,
-  ): { readonly value: T; readonly reading: ObjectReading } | undefined {
+  /** `undefined` if the transform has no result or fails. The object is then cached untransformed, which is better than omitting it. */
+  #keepResult(reading: ObjectReading, key: string, transform: () => T | undefined): RawObject<T> | undefined {
     try {
-      const value = transform(this.#decode(reading));
+      const value = transform();
+      if (value === undefined) return undefined;
       const { uid = "", resourceVersion = "" } = metadataOf(value);
       const same =
         objectKey(metadataOf(value)) === reading.key &&
         compactVersion(resourceVersion) === reading.version &&
         uid === reading.octets.toString("utf8", reading.uidStart, reading.uidEnd);
       if (!same) throw new Error("a transform must not change name, namespace, uid or resourceVersion");
-      return { value: freeze(value), reading: readingOf(value) };
+      const object = this.#arena.put(readingOf(freeze(value)), key);
+      object.remember(value);
+      return object;
     } catch (error) {
       this.#options.onTransformError(error, { key: reading.key });
       return undefined;
