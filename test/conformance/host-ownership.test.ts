@@ -65,6 +65,17 @@ for (const [name, target, type, labels] of [
     assert.equal((await fixture.find(gslbType, name))?.metadata.ownerReferences, undefined);
   });
 
+test("a Helm release's Gslb is not adopted although the cache has dropped its labels", async () => {
+  const labels = { "app.kubernetes.io/managed-by": "Helm" };
+  const annotations = { note: "x".repeat(5_000) };
+  await fixture.ingress("noted", { [hostOf("noted")]: "up" });
+  await fixture.gslb("noted", refTo(ingressType, "noted"), { labels, annotations });
+  await assertOutcome(fixture, "noted", [served]);
+  await annotate("noted", strategy);
+  await fixture.settle();
+  assert.equal((await fixture.find(gslbType, "noted"))?.metadata.ownerReferences, undefined);
+});
+
 test("an embedded Gslb is served through an unowned Ingress of its name, which is not changed", async () => {
   const hosts = { [hostOf("embedded")]: "up" };
   await fixture.ingress("embedded", hosts);

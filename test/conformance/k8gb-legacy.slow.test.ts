@@ -168,6 +168,19 @@ test("legacy-service-annotation: a LoadBalancer Service with a hostname annotati
   await assertServed(fixture, name, address);
 });
 
+test("migration: the annotations and paths that the cache drops from a large Gslb are not lost", async () => {
+  const annotations = { note: "x".repeat(5_000) };
+  const backend = { service: { name, port: { number: 80 } } };
+  const paths = Array.from({ length: 300 }, (_, at) => ({ path: `/${at}`, pathType: "Prefix", backend }));
+  const ingress = { rules: [{ host: hostOf(name), http: { paths } }] };
+  await served({ annotations, spec: { strategy: { type: "roundRobin" }, ingress } });
+  await label(request);
+  assert.deepEqual((await find(gslbType))?.metadata.annotations, annotations);
+  assert.equal((await find(legacyGslbType))?.metadata.labels?.[migrated], "true");
+  assert.deepEqual([(await find(ingressType))?.spec, await owners(ingressType)], [ingress, []]);
+  await assertServed(fixture, name, address);
+});
+
 test("migration: when requested from the start, the embedded Ingress is created without an owner (k8gb omits it)", async () => {
   await served({ labels: request });
   assert.deepEqual(await owners(ingressType), []);

@@ -29,6 +29,7 @@ import { adoptedAnnotation, ownAnnotations, strategyAnnotation } from "../resour
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
+import { isTrimmed } from "../resources/trimmed-gslb.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
 
 export interface AnnotatedIngressOptions {
@@ -113,7 +114,10 @@ export class AnnotatedIngressController {
     const { client, cache, events } = this.#options;
     const key = objectKey(ingress.metadata);
     // Check the API server on a cache miss, so that a stale cache cannot cause a user's Gslb to be overwritten.
-    const current = cache.canonicalGslbs.lister.get(key) ?? (await this.#fetchGslb(ingress, signal));
+    // Trimmed metadata lacks the labels by which a deployment tool marks its objects.
+    const cached = cache.canonicalGslbs.lister.get(key);
+    const current =
+      cached === undefined || isTrimmed(cached, "metadata") ? await this.#fetchGslb(ingress, signal) : cached;
     if (
       current !== undefined &&
       controllerOf(current)?.uid !== ingress.metadata.uid &&

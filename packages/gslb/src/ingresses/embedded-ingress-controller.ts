@@ -3,6 +3,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { isTrimmed, wholeGslb } from "../resources/trimmed-gslb.ts";
 import { rejectedRetryMs } from "../status/api-errors.ts";
 import { writeController, type WritingObservers } from "../status/write-controller.ts";
 
@@ -30,6 +31,8 @@ export class EmbeddedIngressController {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: EmbeddedIngressOptions;
   readonly #rejections = new Map<string, Rejection>();
+  /** For a Gslb with a trimmed spec, the versions of it and its Ingress that were last compared. Comparing them takes a request. */
+  readonly #compared = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressOptions) {
     this.#runtime = runtime;
@@ -49,18 +52,19 @@ export class EmbeddedIngressController {
       : undefined;
   }
 
+  forget(key: string): void {
+    this.#compared.delete(key);
+  }
+
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
-    const { clock, log } = this.#runtime;
-    const { client, cache, isLeader, onRejectionChange } = this.#options;
+    const { clock } = this.#runtime;
+    const { cache, isLeader, onRejectionChange } = this.#options;
     const gslb = cache.gslbs.lister.get(key);
     const spec = this.#specVersion(key);
     const before = this.#rejections.get(key);
     const delayMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
     if (delayMs > 0) return { requeueAfterMs: delayMs };
-    const outcome =
-      gslb === undefined || !isLeader()
-        ? undefined
-        : await writeEmbeddedIngress(gslb, { client, cache, log, signal });
+    const outcome = gslb === undefined || !isLeader() ? undefined : await this.#write(key, gslb, signal);
     if (outcome === undefined) {
       if (this.#rejections.delete(key)) onRejectionChange(key);
       return undefined;
@@ -68,6 +72,20 @@ export class EmbeddedIngressController {
     this.#rejections.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + rejectedRetryMs });
     onRejectionChange(key);
     return { requeueAfterMs: rejectedRetryMs };
+  }
+
+  async #write(key: string, cached: Gslb, signal: AbortSignal): Promise<ReferenceOutcome | undefined> {
+    const { client, cache } = this.#options;
+    const options = { client, cache, log: this.#runtime.log, signal };
+    if (!isTrimmed(cached, "spec.ingress")) return writeEmbeddedIngress(cached, options);
+    const ingressVersion = cache.ingresses.lister.get(key)?.metadata.resourceVersion;
+    const versions = `${this.#specVersion(key)} ${ingressVersion}`;
+    if (this.#compared.get(key) === versions) return undefined;
+    const gslb = await wholeGslb(client, cached, signal);
+    const outcome = gslb && (await writeEmbeddedIngress(gslb, options));
+    if (gslb !== undefined && outcome === undefined && ingressVersion !== undefined)
+      this.#compared.set(key, versions);
+    return outcome;
   }
 
   #specVersion(key: string): string {

@@ -32,6 +32,7 @@ import {
 } from "../resources/legacy-gslb.ts";
 import { kindName } from "../resources/object-kind.ts";
 import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
+import { wholeGslb } from "../resources/trimmed-gslb.ts";
 import { throwIfTruncated } from "../resources/truncated-maps.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/api-errors.ts";
 import { rejectedBy } from "../text/stored-messages.ts";
@@ -166,12 +167,14 @@ export class LegacyMigrationController {
    * and must survive if there is one. So the Ingress is detached just before the successor is created, after a dry run
    * succeeds.
    */
-  async #create(legacy: Gslb, signal: AbortSignal): Promise<{ readonly requeueAfterMs: number } | undefined> {
+  async #create(cached: Gslb, signal: AbortSignal): Promise<{ readonly requeueAfterMs: number } | undefined> {
     const { client } = this.#options;
+    const legacy = await wholeGslb(client, cached, signal);
+    if (legacy === undefined) return undefined;
     const key = objectKey(legacy.metadata);
     const successor = canonicalGslb(legacy);
     try {
-      throwIfTruncated(legacy);
+      throwIfTruncated(cached);
       await client.create(gslbType, successor, { dryRun: true, signal });
       await this.#ensureIngress(legacy, signal);
       await this.#detachIngress(legacy, signal);

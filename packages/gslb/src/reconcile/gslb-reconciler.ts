@@ -412,6 +412,7 @@ export class GslbReconciler {
     scheduler.forget(key);
     timers.set(key, undefined);
     writer.forget(key);
+    this.#parts.ingresses.forget(key);
     plans.delete(key);
   }
 }

@@ -151,7 +151,7 @@ test("explain and status disregard the last status of each ignored Gslb, until i
   const { fleet, client, settle, answer, createApp } = await open();
   await settle(createApp("second"));
   const setSize = async (count: number) => {
-    const body = { metadata: { annotations: { dense: ",".repeat(count) } } };
+    const body = { metadata: { annotations: { "meridian/dense": count > 0 ? ",".repeat(count) : null } } };
     for (const name of ["app", "second"])
       await settle(client().patch(gslbType, { namespace: "demo", name }, { type: "merge", body }));
   };
@@ -176,7 +176,7 @@ for (const kind of ["keyed", "keyless"] as const)
   test(`explain leads with the ignored Gslb of a host that a ${kind} peer still serves`, async () => {
     const settings = { eu: { MERIDIAN_BUDGET_CACHE_MIB: "1" } };
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, {}, settings);
-    await fleet.annotate("eu", "main", { dense: ",".repeat(30_000) });
+    await fleet.annotate("eu", "main", { "meridian/dense": ",".repeat(30_000) });
     await fleet.pass(90_000);
     const sources = [...fleet.clusters].map(([name, { client }]) => ({ name, client }));
     const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));

@@ -34,6 +34,8 @@ const tiers = {
   deferred: 6,
   /** Deleted Gslbs that serve nothing. */
   deleted: 7,
+  /** The largest objects of `used`, if that tier does not fit. They come last, so that others can use the room that they leave. */
+  oversized: 8,
 };
 /** More than any size, and than any creation time in milliseconds. */
 const ranksPerTier = 2 ** 48;
@@ -91,6 +93,8 @@ interface Ranking {
   readonly used: ReadonlySet<ReferenceKey>;
   /** The keys that Gslbs without hosts refer to, unless those are deferred. */
   readonly wanted?: ReadonlySet<ReferenceKey>;
+  /** The smallest object of the tier `used` that does not fit. */
+  readonly firstOversized?: CacheDemand | undefined;
   /** The oldest Gslb that does not fit `newGslbShare`. */
   readonly firstDeferred?: CacheDemand | undefined;
 }
@@ -117,8 +121,9 @@ export function allocateCache(
   const overflowing = new Map<string, Ranking>();
   for (const [namespace, demand] of namespaces) {
     const fits = excessBytes(demand) <= shareBytes;
-    const firstDeferred = fits ? undefined : firstDeferredGslb(demand, shareBytes, used);
-    const ranking = { used, wanted, firstDeferred };
+    const firstOversized = fits ? undefined : firstOversizedObject(demand, shareBytes, used);
+    const firstDeferred = fits ? undefined : firstDeferredGslb(demand, shareBytes, { used, firstOversized });
+    const ranking = { used, wanted, firstOversized, firstDeferred };
     for (const gslb of demand.gslbs)
       if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.newGslb)
         for (const key of gslb.wants) wanted.add(key);
@@ -134,12 +139,21 @@ export function allocateCache(
   );
 }
 
-function firstDeferredGslb(
-  { demands, gslbs, creditBytes }: NamespaceDemand,
+function firstOversizedObject(
+  { demands, creditBytes }: NamespaceDemand,
   shareBytes: number,
   used: ReadonlySet<ReferenceKey>,
 ): CacheDemand | undefined {
   const ranking = { used };
+  const needed = [...demands].filter((demand) => tierOf(demand, ranking) === tiers.used);
+  return firstBeyond(needed, creditBytes + shareBytes, ranking);
+}
+
+function firstDeferredGslb(
+  { demands, gslbs, creditBytes }: NamespaceDemand,
+  shareBytes: number,
+  ranking: Ranking,
+): CacheDemand | undefined {
   const newGslbs = [...gslbs].filter((gslb) => tierOf(gslb, ranking) === tiers.newGslb);
   if (newGslbs.length === 0) return undefined;
   let freeBytes = creditBytes + shareBytes;
@@ -207,10 +221,13 @@ export function excessBytes({ bytes, creditBytes }: Pick<NamespaceDemand, "bytes
   return Math.max(0, bytes - creditBytes);
 }
 
-/** The omitted object that a report names. It is a Gslb if one is omitted, because that is what users miss. */
+/** The omitted object that a report names. It prefers a Gslb, and then an object that one uses, because users miss those. */
 export function reportedDemand(cutoff: Cutoff): CacheDemand {
-  const { firstOmitted, firstDeferred = firstOmitted } = cutoff;
-  return firstOmitted.kind === "Gslb" || isBeforeCutoff(firstDeferred, cutoff) ? firstOmitted : firstDeferred;
+  const { firstOversized, firstOmitted, firstDeferred } = cutoff;
+  const omitted = [firstOversized, firstOmitted, firstDeferred].filter(
+    (demand): demand is CacheDemand => demand !== undefined && !isBeforeCutoff(demand, cutoff),
+  );
+  return omitted.find(({ kind }) => kind === "Gslb") ?? firstOversized ?? firstOmitted;
 }
 
 export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
@@ -225,16 +242,24 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
  */
 function rankOf(demand: CacheDemand, ranking: Ranking): number {
   const tier = tierOf(demand, ranking);
-  if (tier !== tiers.used && tier !== tiers.wanted) return tier * ranksPerTier + demand.since;
-  return tier * ranksPerTier + Math.max(0, demand.bytes - (demand.served?.creditBytes ?? 0));
+  const isBySize = tier === tiers.used || tier === tiers.wanted || tier === tiers.oversized;
+  return tier * ranksPerTier + (isBySize ? uncreditedBytes(demand) : demand.since);
 }
 
-function tierOf(demand: CacheDemand, { used, wanted, firstDeferred }: Ranking): number {
-  const { kind, since, usedAs, selectedAs } = demand;
-  if (demand.served !== undefined) return tiers.used;
+function uncreditedBytes({ bytes, served }: CacheDemand): number {
+  return Math.max(0, bytes - (served?.creditBytes ?? 0));
+}
+
+function tierOf(demand: CacheDemand, { used, wanted, firstOversized, firstDeferred }: Ranking): number {
+  const { kind, since, usedAs, selectedAs, served } = demand;
   // A deleted Gslb that serves nothing must not displace an existing object.
-  if (demand.isDeleted === true) return tiers.deleted;
-  if (used.has(usedAs)) return tiers.used;
+  if (served === undefined && demand.isDeleted === true) return tiers.deleted;
+  if (served !== undefined || used.has(usedAs)) {
+    const fits =
+      firstOversized === undefined ||
+      (uncreditedBytes(demand) - uncreditedBytes(firstOversized) || byKey(demand, firstOversized)) < 0;
+    return fits ? tiers.used : tiers.oversized;
+  }
   if (kind === "Gslb") {
     const fits =
       firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;

@@ -31,6 +31,7 @@ import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
 import { FetchSchedule } from "./fetch-schedule.ts";
 import { mapLimitFor } from "./map-limit.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
+import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
 export interface CacheBudgetOptions {
@@ -193,8 +194,12 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   /** Creates an informer whose objects count against the budget until it is released. */
   informer<T extends KubeObject>(options: InformerOptions<T>): Informer<T> {
     if (!options.type.namespaced) return new Informer<T>(this.#runtime, options);
+    const isGslb = options.type.kind === gslbType.kind;
     const informer = new Informer<T>(this.#runtime, {
       ...options,
+      ...(isGslb && {
+        transformLarge: { aboveBytes: untrimmedBytesMax, transform: (gslb) => trimGslb(gslb) as T },
+      }),
       mapLimit: mapLimitFor(this.#options.geoTags ?? []),
       filter: {
         admits: (object, json) => {
@@ -206,7 +211,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       },
     });
     const tracked = this.#track(informer);
-    if (options.type.kind === gslbType.kind) this.#gslbs.set(options.type.group, tracked);
+    if (isGslb) this.#gslbs.set(options.type.group, tracked);
     return informer;
   }
 

@@ -7,7 +7,7 @@ import { solverLabel } from "../../references/certificate-requests.ts";
 import { isExposed } from "../../references/exposed-services.ts";
 import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import { servedBytes } from "../../resources/record-cost.ts";
+import { includedAddresses, servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
@@ -20,6 +20,10 @@ const gslbFactor = 3;
 const idleGslbBytes = 12_000;
 /** Covers the entry for one Service of one host in a cached status, so that writing a status does not displace its Gslb. */
 const backendCreditBytes = 160;
+/** An answered address is in the cached status, and twice in the DNSEndpoint. */
+const addressFactor = gslbFactor + 2;
+/** An IPv6 address with its quotes and comma. A longer text in a forged status earns no more. */
+const addressJsonBytesMax = 42;
 /** V8 stores a numeric key in an array with gaps, which costs as much as this many values. */
 const numericKeyValues = 8;
 /** A namespace, a slash and a name. A longer reference is not kept, because an omitted Gslb's demand stays in memory. */
@@ -110,7 +114,7 @@ function indexBytes(object: KubeObject, kind: string): number {
 }
 
 /** Ordinary JSON has about one value per 16 bytes. Denser JSON is charged per value, because decoding it costs more. */
-function jsonBytes(json: Uint8Array): number {
+export function jsonBytes(json: Uint8Array): number {
   const head = Buffer.from(json.subarray(0, typeFieldsBytesMax)).toString("latin1");
   const start = typeFields.exec(head)?.[0].length ?? 0;
   let values = 0;
@@ -137,7 +141,10 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
-    creditBytes: creditBytes(servers.length + creditedServices) + backendCreditBytes * backends.length,
+    creditBytes:
+      creditBytes(servers.length + creditedServices) +
+      backendCreditBytes * backends.length +
+      addressCreditBytes(gslb),
     heldBytes: servedBytes(gslb),
     heldHosts: servers.length,
   };
@@ -146,4 +153,18 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
 /** A namespace can fill its credit with any objects, so it must stay close to what the Gslb ordinarily needs. */
 function creditBytes(hostsAndServices: number): number {
   return 12_000 + 2_000 * hostsAndServices;
+}
+
+/** Covers the answered addresses that the record budget charges for, so that writing them does not displace their Gslb. */
+function addressCreditBytes({ status }: Gslb): number {
+  const chargedCount = status?.loadBalancer?.exposedIps?.length ?? 0;
+  if (chargedCount <= includedAddresses) return 0;
+  let bytes = 0;
+  for (const { host = "" } of status?.servers ?? []) {
+    const addresses = status?.healthyRecords?.[host];
+    if (!Array.isArray(addresses)) continue;
+    for (const { length } of addresses.slice(includedAddresses, chargedCount))
+      bytes += Math.min(Math.max(16, length + 3), addressJsonBytesMax);
+  }
+  return addressFactor * bytes;
 }

@@ -2,6 +2,7 @@ import { objectKey, type Ingress } from "@meridian/kube";
 import { canonicalName } from "../../../names/dns-name.ts";
 import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
+import { isTrimmed } from "../../../resources/trimmed-gslb.ts";
 import type { Steps } from "../../../tasks/steps.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { routed, type Routing } from "../reference-kind.ts";
@@ -18,6 +19,10 @@ export function* embeddedRouting(
   reads: RecordedReads,
 ): Steps<Routing> {
   if (stored !== undefined && isEmbeddedBy(stored, gslb)) return yield* ingressRouting(stored, gslb, reads);
+  if (stored === undefined && isTrimmed(gslb, "spec.ingress")) {
+    const message = `Ingress ${objectKey(gslb.metadata)} does not exist; until it is generated from spec.ingress again, the Gslb keeps its last hosts and Services`;
+    return { is: "missing", why: { reason: "NotFound", message, gone: false } };
+  }
   const desired = embeddedIngress(gslb);
   const { hosts: wanted } = yield* ingressRouting(desired, gslb, reads);
   const admitted = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));

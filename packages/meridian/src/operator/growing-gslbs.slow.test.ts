@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gslbType, type Gslb } from "@meridian/gslb";
+import { findCondition, ingressType, type Ingress, type ResourceType } from "@meridian/kube";
+import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+
+const zone = "cloud.example.com";
+const ref = { namespace: "demo", name: "app" };
+const address = "192.0.2.1";
+const exposed = { "k8gb.io/exposed-ip-addresses": address };
+const strategy = { type: "roundRobin" };
+/** More than the caches hold. */
+const dense = { dense: ",".repeat(100_000) };
+const numbered = (prefix: string, length: number) => Array.from({ length }, (_, index) => prefix + index);
+
+function rulesFor(labels: readonly string[], pathCount = 1) {
+  const backend = { service: { name: "app", port: { number: 80 } } };
+  const paths = numbered("/", pathCount).map((path) => ({ path, pathType: "Prefix", backend }));
+  return labels.map((label) => ({ host: `${label}.${zone}`, http: { paths } }));
+}
+
+/** One cluster with 1 MiB for its informer caches, and the Service `app`. */
+async function open() {
+  const fleet = new SimulatedFleet({ seed: 1 });
+  const settings = {
+    CLUSTER_GEO_TAG: "eu",
+    DNS_ZONES: `example.com:${zone}:30`,
+    EDGE_DNS_SERVERS: "10.0.0.9",
+    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+    MERIDIAN_BUDGET_CACHE_MIB: "1",
+  };
+  fleet.add("eu", "10.0.0.1", { settings });
+  await fleet.start("eu");
+  const cluster = () => fleet.clusters.get("eu")!;
+  const client = () => cluster().client;
+  const settle = async (work: Promise<unknown>) => {
+    await fleet.complete(work);
+    await fleet.pass(15_000);
+  };
+  const answer = (label: string) =>
+    cluster()
+      .authority.zone(zone)!
+      .recordSetsOf(`${label}.${zone}`)
+      .flatMap(({ data }) => data);
+  const gslb = () => fleet.complete(client().get<Gslb>(gslbType, ref));
+  await settle(createBackend(client(), "app"));
+  return {
+    fleet,
+    client,
+    settle,
+    answer,
+    gslb,
+    ingress: () => fleet.complete(client().get<Ingress>(ingressType, ref)),
+    patch: (type: ResourceType, body: object, name = "app") =>
+      settle(client().patch(type, { ...ref, name }, { type: "merge", body })),
+    createEmbedding: (labels: readonly string[]) =>
+      settle(
+        client().create<Gslb>(gslbType, {
+          apiVersion: "k8gb.io/v1beta1",
+          kind: "Gslb",
+          metadata: { ...ref, annotations: exposed },
+          spec: { strategy, ingress: { rules: rulesFor(labels) } },
+        }),
+      ),
+    ignored: () =>
+      cluster()
+        .operator.readings.budgets!.get("cache")!
+        .refused.map(({ kind, name }) => `${kind} ${name}`),
+    /** Checks the answer and the status, also after a restart. */
+    assertFollowsHealth: async (label: string) => {
+      for (const isRestarted of [false, true]) {
+        if (isRestarted) await fleet.complete((await fleet.restart("eu")).ready);
+        for (const isReady of [false, true]) {
+          await settle(setBackendReady(client(), "app", isReady));
+          assert.deepEqual(
+            [answer(label), (await gslb()).status!.serviceHealth[`${label}.${zone}`]],
+            isReady ? [[address], "Healthy"] : [[], "Unhealthy"],
+          );
+        }
+      }
+    },
+  };
+}
+
+test("a served Gslb keeps its host and its metadata, whatever labels and annotations it gets", async () => {
+  const { client, settle, patch, gslb, ignored, assertFollowsHealth } = await open();
+  await settle(createIngress(client(), "app"));
+  await settle(createGslb(client(), "app", { strategy, annotations: exposed }));
+  const labels = Object.fromEntries(numbered("label", 4_000).map((name) => [name, "x"]));
+  await patch(gslbType, { metadata: { annotations: dense, labels } });
+  await assertFollowsHealth("app");
+  const { metadata } = await gslb();
+  assert.deepEqual(
+    [metadata.annotations, metadata.labels, ignored()],
+    [{ ...dense, ...exposed }, labels, []],
+  );
+});
+
+test("a served Gslb whose spec.ingress outgrows the caches keeps its hosts, and its Ingress follows every edit", async () => {
+  const { fleet, createEmbedding, patch, answer, ingress, ignored, assertFollowsHealth } = await open();
+  await createEmbedding(["a", "b"]);
+  for (const labels of [["a", "b"], ["a", "c"], ["a"]]) {
+    const rules = rulesFor(labels, 3_000 / labels.length);
+    await patch(gslbType, { spec: { ingress: { rules } } });
+    const answered = ["a", "b", "c"].filter((label) => answer(label).length > 0);
+    assert.deepEqual([answered, (await ingress()).spec!.rules, ignored()], [labels, rules, []]);
+  }
+  const { resourceVersion } = (await ingress()).metadata;
+  await assertFollowsHealth("a");
+  await fleet.pass(120_000);
+  assert.equal((await ingress()).metadata.resourceVersion, resourceVersion);
+});
+
+test("the Ingress of such a Gslb is restored in full after an edit or a deletion, and a failover does not read the Gslb", async (t) => {
+  const { client, settle, createEmbedding, patch, answer, ingress } = await open();
+  await createEmbedding(["a"]);
+  const rules = rulesFor(["a"], 3_000);
+  await patch(gslbType, { spec: { ingress: { rules } } });
+  await patch(ingressType, { spec: { rules: rulesFor(["b"]) } });
+  assert.deepEqual([(await ingress()).spec!.rules, answer("a")], [rules, [address]]);
+  await settle(client().delete(ingressType, ref));
+  assert.deepEqual([(await ingress()).spec!.rules, answer("a")], [rules, [address]]);
+  const reads = t.mock.method(client(), "get");
+  await settle(setBackendReady(client(), "app", false));
+  const gslbReads = reads.mock.calls.filter(({ arguments: [type] }) => type.kind === "Gslb");
+  assert.deepEqual([answer("a"), gslbReads], [[], []]);
+});
+
+test("such a Gslb withdraws a removed host although its Ingress has another owner", async () => {
+  const { client, settle, createEmbedding, patch, answer, gslb, ingress } = await open();
+  await settle(createIngress(client(), "app"));
+  const own = rulesFor(["a", "b"]);
+  await patch(ingressType, { spec: { rules: own } });
+  await createEmbedding(["a", "b"]);
+  await patch(gslbType, { spec: { ingress: { rules: rulesFor(["a"], 3_000) } } });
+  assert.deepEqual([answer("a"), answer("b"), (await ingress()).spec!.rules], [[address], [], own]);
+  assert.equal(findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason, "NotOwned");
+});
+
+test("a served Gslb is not ignored for the addresses in its status", async () => {
+  const { client, settle, patch, answer, fleet, ignored } = await open();
+  await settle(createIngress(client(), "app"));
+  await patch(ingressType, { spec: { rules: rulesFor(numbered("h", 150)) } });
+  const addresses = numbered("2001:db8:aaaa:bbbb:cccc:dddd:eeee:1", 100);
+  const annotations = { "k8gb.io/exposed-ip-addresses": addresses.join() };
+  await settle(createGslb(client(), "app", { strategy, annotations }));
+  assert.deepEqual([answer("h149").length, ignored()], [100, []]);
+  await fleet.complete((await fleet.restart("eu")).ready);
+  assert.deepEqual([answer("h149").length, ignored()], [100, []]);
+});
+
+test("an Ingress that outgrows the caches displaces neither a selected Ingress nor a new Gslb of its namespace", async () => {
+  const { client, settle, patch, answer, fleet, ignored } = await open();
+  for (const name of ["app", "selected"]) {
+    await settle(createIngress(client(), name, { service: "app", targets: [address] }));
+    await settle(createGslb(client(), name, { strategy }));
+  }
+  const labels = { app: "selected" };
+  await patch(ingressType, { metadata: { labels } }, "selected");
+  await patch(gslbType, { spec: { resourceRef: { name: null, matchLabels: labels } } }, "selected");
+  await patch(ingressType, { metadata: { annotations: dense } });
+  await settle(createIngress(client(), "new", { service: "app", targets: [address] }));
+  await settle(createGslb(client(), "new", { strategy }));
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await fleet.complete((await fleet.restart("eu")).ready);
+    await fleet.pass(120_000);
+    assert.deepEqual(
+      [["app", "selected", "new"].flatMap(answer), ignored()],
+      [[address, address, address], ["Ingress app"]],
+    );
+  }
+});
