@@ -136,3 +136,34 @@ test("the checks of further addresses are counted if checks are enabled", () => 
   assert.equal(bytesOf(annotations), bytesOf({}) + 4_000);
   assert.equal(bytesOf(annotations, { runsChecks: false }), bytesOf({}));
 });
+
+test("an IPv6 address costs more, but refused ones do not add to what a Gslb holds", () => {
+  const demands: Demand[] = [];
+  const admission = new GslbAdmission(
+    { record() {}, release() {}, request: (demand) => void demands.push(demand) },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: () => 1 },
+  );
+  const numbered = (prefix: string) => Array.from({ length: 14 }, (_, index) => prefix + (index + 1));
+  const [A, AAAA] = [numbered("192.0.2."), numbered("2001:db8::")];
+  const gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } };
+  const servers = [server(host)];
+  const status = {
+    geoTag: "eu",
+    healthyRecords: {},
+    serviceHealth: {},
+    servers,
+    loadBalancer: { exposedIps: A },
+  };
+  const resolved = { outcome: { kind: "resolved", servers } } as unknown as ResolvedReference;
+  for (const targets of [
+    { A, AAAA: [] },
+    { A: [], AAAA },
+    { A, AAAA },
+  ]) {
+    admission.setAddresses(gslb, { source: "test", targets });
+    admission.check({ gslb, resolved, status });
+  }
+  const [ipv4, ipv6, both] = demands as [Demand, Demand, Demand];
+  assert.deepEqual([ipv6.bytes - ipv4.bytes, both.heldBytes], [10 * 300, ipv4.bytes]);
+});

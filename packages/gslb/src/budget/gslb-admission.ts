@@ -8,10 +8,12 @@ import { healthCheckAnnotations } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbServer, GslbStatus } from "../resources/gslb.ts";
 import {
   backendCount,
+  exposedCounts,
   gslbBytes,
   includedAddresses,
   serviceBytes,
   servicesBytes,
+  type AddressCounts,
 } from "../resources/record-cost.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
@@ -43,7 +45,7 @@ export class GslbAdmission {
   readonly #peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">;
   readonly #peerCount: () => number;
   readonly #runsChecks: boolean;
-  readonly #addressCounts = new Map<string, number>();
+  readonly #addressCounts = new Map<string, AddressCounts>();
 
   constructor(
     ledger: Pick<BudgetLedger, "record" | "request" | "release">,
@@ -58,8 +60,8 @@ export class GslbAdmission {
 
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
-    const { servers = [], loadBalancer } = gslb.status ?? {};
-    const estimate = this.#estimator(gslb)(servers, loadBalancer?.exposedIps?.length ?? 0);
+    const { servers = [] } = gslb.status ?? {};
+    const estimate = this.#estimator(gslb)(servers, exposedCounts(gslb.status));
     this.#peerOnly.release(servers.map(hostOf));
     this.#ledger.record({ ...identityOf(gslb), ...estimate, heldBytes: estimate.bytes });
   }
@@ -68,10 +70,10 @@ export class GslbAdmission {
   setAddresses({ metadata, status }: Gslb, exposed: ExposedOutcome): boolean {
     if (exposed.targets === undefined && exposed.hosts === undefined) return false;
     const key = objectKey(metadata);
-    const before = this.#addressCounts.get(key) ?? status?.loadBalancer?.exposedIps?.length ?? 0;
-    const count = addressCountOf(exposed);
-    this.#addressCounts.set(key, count);
-    return count !== before;
+    const before = this.#addressCounts.get(key) ?? exposedCounts(status);
+    const counts = addressCountsOf(exposed);
+    this.#addressCounts.set(key, counts);
+    return counts.all !== before.all || counts.ipv6 !== before.ipv6;
   }
 
   check({ gslb, resolved, status, stored }: GslbRequest): OverBudget | undefined {
@@ -79,18 +81,18 @@ export class GslbAdmission {
     const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
-    const addressCount = this.#addressCounts.get(key) ?? heldAddresses.length;
+    const addresses = this.#addressCounts.get(key) ?? exposedCounts(status);
     const heldHosts = new Set(status?.servers?.map(hostOf));
     const hosts = servers.map(hostOf);
     const held = servers.filter((_, at) => heldHosts.has(hosts[at]!));
     const newHosts = held.length === servers.length ? [] : hosts.filter((host) => !heldHosts.has(host));
     const estimate = this.#estimator(gslb, stored);
-    const all = estimate(servers, addressCount);
-    const isAllHeld = newHosts.length === 0 && addressCount <= addressesMax;
-    const heldAddressCount = Math.min(addressCount, addressesMax);
-    const current = isAllHeld ? all : estimate(held, heldAddressCount);
+    const all = estimate(servers, addresses);
+    const isAllHeld = newHosts.length === 0 && addresses.all <= addressesMax;
+    const heldCounts = limitedCounts(addresses, status);
+    const current = isAllHeld ? all : estimate(held, heldCounts);
     const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
-    const withLastServices = hasCostlierServices ? estimate(status!.servers!, heldAddressCount) : current;
+    const withLastServices = hasCostlierServices ? estimate(status!.servers!, heldCounts) : current;
     const previous = withLastServices.bytes < current.bytes ? withLastServices : current;
     const demand = {
       ...identityOf(gslb),
@@ -113,8 +115,8 @@ export class GslbAdmission {
     const servicesText = keepsLastServices ? ", with their last Services" : "";
     const checksText = skipsChecks ? ", without health checks" : "";
     const addressesText =
-      addressCount > addressesMax && kept.length > 0
-        ? `, with ${addressesMax} of ${addressCount} addresses`
+      addresses.all > addressesMax && kept.length > 0
+        ? `, with ${addressesMax} of ${addresses.all} addresses`
         : "";
     const policyText =
       policyBytes(gslb, stored) > 0
@@ -147,15 +149,15 @@ export class GslbAdmission {
   #estimator(
     gslb: Gslb,
     stored?: GslbRequest["stored"],
-  ): (servers: readonly GslbServer[], addressCount: number) => Pick<Demand, "bytes" | "deflatedBytes"> {
+  ): (servers: readonly GslbServer[], addresses: AddressCounts) => Pick<Demand, "bytes" | "deflatedBytes"> {
     const perHost = policyBytes(gslb, stored);
     const keptBytes = keptRecordBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
-    return (servers, addressCount) => {
-      const ofHosts = gslbBytes(servers, addressCount, this.#peerCount());
+    return (servers, addresses) => {
+      const ofHosts = gslbBytes(servers, addresses, this.#peerCount());
       const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * backendCount(servers));
       const uncheckedBytes = Math.max(ofHosts, servers.length > 0 ? keptBytes : 0) + servers.length * perHost;
-      const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addressCount - 1);
+      const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addresses.all - 1);
       if (bytes <= ceilingBytes) return { bytes };
       return { bytes, deflatedBytes: uncheckedBytes <= ceilingBytes ? uncheckedBytes : 0 };
     };
@@ -207,11 +209,21 @@ function withHosts({ gslb, resolved }: Requested, hosts: ReadonlySet<string>): R
   return { gslb: { ...gslb, ...(status && { status }) }, resolved };
 }
 
-/** The most addresses that any host has. */
-function addressCountOf({ targets, hosts }: ExposedOutcome): number {
-  let count = targets === undefined ? 0 : targets.A.length + targets.AAAA.length;
-  for (const own of hosts?.values() ?? []) count = Math.max(count, addressCountOf(own));
-  return count;
+function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
+  let ipv6 = targets?.AAAA.length ?? 0;
+  let all = (targets?.A.length ?? 0) + ipv6;
+  for (const own of hosts?.values() ?? []) {
+    const counts = addressCountsOf(own);
+    [all, ipv6] = [Math.max(all, counts.all), Math.max(ipv6, counts.ipv6)];
+  }
+  return { all, ipv6 };
+}
+
+/** What `withAddresses` leaves. It prefers the addresses in the status, so refused IPv6 addresses must not count. */
+function limitedCounts(wanted: AddressCounts, status: GslbStatus | undefined): AddressCounts {
+  const held = exposedCounts(status);
+  if (wanted.all <= Math.max(includedAddresses, held.all)) return wanted;
+  return { all: Math.max(includedAddresses, held.all), ipv6: Math.min(wanted.ipv6, held.ipv6) };
 }
 
 /** Leaves only the given hosts, with `count` addresses each. */

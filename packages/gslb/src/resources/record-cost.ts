@@ -1,7 +1,7 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
 import { getOrInsert } from "@meridian/runtime/internal";
-import type { Gslb, GslbServer } from "./gslb.ts";
+import type { Gslb, GslbServer, GslbStatus } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
 export const includedAddresses = 4;
@@ -21,10 +21,28 @@ export function countedPeers(configured: number, all: number): number {
   return Math.max(configured, all) - (2 / 3) * discounted;
 }
 
+/** The most addresses that any host of a Gslb has. */
+export interface AddressCounts {
+  readonly all: number;
+  readonly ipv6: number;
+}
+
+/** The addresses that a status lists. */
+export function exposedCounts(status: GslbStatus | undefined): AddressCounts {
+  const addresses = status?.loadBalancer?.exposedIps ?? [];
+  return { all: addresses.length, ipv6: addresses.filter((address) => address.includes(":")).length };
+}
+
 /** A Gslb's plan, status and cached objects, and its hosts with their `localtargets-` names and each peer's targets. */
-export function gslbBytes(servers: readonly GslbServer[], addressCount: number, peerCount: number): number {
+export function gslbBytes(
+  servers: readonly GslbServer[],
+  addresses: AddressCounts,
+  peerCount: number,
+): number {
   if (servers.length === 0) return 0;
-  const addressBytes = 400 * Math.max(0, addressCount - includedAddresses);
+  const further = (count: number): number => Math.max(0, count - includedAddresses);
+  // The text of an IPv6 address is up to three times as long.
+  const addressBytes = 400 * further(addresses.all) + 300 * further(addresses.ipv6);
   let bytes = 17_408 + servicesBytes(servers);
   for (const { host = "" } of servers)
     bytes += 13_000 + 3 * nameBytes(host) + addressBytes + Math.round(peerViewBytes * peerCount);
@@ -54,7 +72,7 @@ function distinctServiceCount(servers: readonly GslbServer[]): number {
 
 /** `gslbBytes` for the hosts and addresses in a Gslb's status, without peers. */
 export function servedBytes({ status }: Gslb): number {
-  return gslbBytes(status?.servers ?? [], status?.loadBalancer?.exposedIps?.length ?? 0, 0);
+  return gslbBytes(status?.servers ?? [], exposedCounts(status), 0);
 }
 
 /** Counts every ancestor of a name, because the indexes of hosts and ACME challenges can have an entry for each. */

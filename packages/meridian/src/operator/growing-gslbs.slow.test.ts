@@ -138,16 +138,16 @@ test("such a Gslb withdraws a removed host although its Ingress has another owne
   assert.equal(findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason, "NotOwned");
 });
 
-test("a served Gslb is not ignored for the addresses in its status", async () => {
+test("a served Gslb is not ignored for the addresses in its status, although its DNSEndpoint can be", async () => {
   const { client, settle, patch, answer, fleet, ignored } = await open();
   await settle(createIngress(client(), "app"));
   await patch(ingressType, { spec: { rules: rulesFor(numbered("h", 150)) } });
   const addresses = numbered("2001:db8:aaaa:bbbb:cccc:dddd:eeee:1", 100);
   const annotations = { "k8gb.io/exposed-ip-addresses": addresses.join() };
   await settle(createGslb(client(), "app", { strategy, annotations }));
-  assert.deepEqual([answer("h149").length, ignored()], [100, []]);
+  assert.deepEqual([answer("h149").length, ignored()], [100, ["DNSEndpoint app"]]);
   await fleet.complete((await fleet.restart("eu")).ready);
-  assert.deepEqual([answer("h149").length, ignored()], [100, []]);
+  assert.deepEqual([answer("h149").length, ignored()], [100, ["DNSEndpoint app"]]);
 });
 
 test("an Ingress that outgrows the caches displaces neither a selected Ingress nor a new Gslb of its namespace", async () => {

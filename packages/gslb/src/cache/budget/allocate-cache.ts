@@ -9,7 +9,7 @@ export type CacheLimits = Pick<
 /** This part of `cacheBytes` is always available. The rest comes out of the total budget. */
 const guaranteedShare = 1 / 8;
 /** Lists and updates leave garbage, so the peak memory of cached objects is this many times their size. */
-const peakFactor = 2;
+export const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
 /**

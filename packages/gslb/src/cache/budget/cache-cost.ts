@@ -9,7 +9,7 @@ import { referenceTarget } from "../../references/reference-target.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { includedAddresses, servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
-import type { CacheDemand, ReferenceKey, ServedGslb } from "./allocate-cache.ts";
+import { peakFactor, type CacheDemand, type ReferenceKey, type ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
@@ -20,8 +20,6 @@ const gslbFactor = 3;
 const idleGslbBytes = 12_000;
 /** Covers the entry for one Service of one host in a cached status, so that writing a status does not displace its Gslb. */
 const backendCreditBytes = 160;
-/** An answered address is in the cached status, and twice in the DNSEndpoint. */
-const addressFactor = gslbFactor + 2;
 /** An IPv6 address with its quotes and comma. A longer text in a forged status earns no more. */
 const addressJsonBytesMax = 42;
 /** V8 stores a numeric key in an array with gaps, which costs as much as this many values. */
@@ -139,13 +137,13 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
   // The charge for a host covers one cached Service. Further ones take their namespace's share of the caches.
   const creditedServices = Math.min(services.size, servers.length);
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
+  const addressBytes = addressCreditBytes(gslb);
   return {
     uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
     creditBytes:
-      creditBytes(servers.length + creditedServices) +
-      backendCreditBytes * backends.length +
-      addressCreditBytes(gslb),
-    heldBytes: servedBytes(gslb),
+      creditBytes(servers.length + creditedServices) + backendCreditBytes * backends.length + addressBytes,
+    // The record budget's charge for an address leaves no room for this credit, so the caches' limit shrinks by as much.
+    heldBytes: servedBytes(gslb) + peakFactor * addressBytes,
     heldHosts: servers.length,
   };
 }
@@ -166,5 +164,5 @@ function addressCreditBytes({ status }: Gslb): number {
     for (const { length } of addresses.slice(includedAddresses, chargedCount))
       bytes += Math.min(Math.max(16, length + 3), addressJsonBytesMax);
   }
-  return addressFactor * bytes;
+  return gslbFactor * bytes;
 }
