@@ -1,6 +1,16 @@
-import { ingress, types } from "../../test/simulation/fleet/application.ts";
+import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
+import type { KubeClient } from "@meridian/controller";
 import { backend, createGslb, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
-import { create, hostOf, indexes, type TenantLoad } from "./tenant-loads.ts";
+import {
+  create,
+  hostOf,
+  indexes,
+  tenantNamespace,
+  type TenantLoad,
+  type TenantStep,
+} from "./tenant-loads.ts";
+
+const addressesAnnotation = "k8gb.io/exposed-ip-addresses";
 
 /**
  * Gslbs that fill the namespace's budget, and then unused objects that fill its share of the informer caches. Served hosts
@@ -29,5 +39,69 @@ export function fullBudgetLoads(scale: number): readonly TenantLoad[] {
     created: repeated(4.3 * scale, (client, index) => createGslb(client, `app-${index}`, `s${index}`)),
     "large unused Ingresses": fillCaches,
   });
-  return [manyServices, manyGslbs];
+  const manyAddresses = loadOf("A full budget of addresses", {
+    "Gslbs answer with them": async (client) => {
+      const addresses = indexes(100).map((index) => `fd12:3456:789a:bcde:1234:5678:9abc:${1000 + index}`);
+      await createBackend(client);
+      await repeated(scale / 100, (_, index) => {
+        const hosts = indexes(250).map((host) => hostOf(250 * index + host));
+        return createEmbedding(client, `app-${index}`, { hosts, addresses });
+      })(client);
+    },
+    "large unused Ingresses": fillCaches,
+  });
+  return [manyServices, manyGslbs, manyAddresses, growingGslbs(scale)];
+}
+
+/** Served Gslbs that together grow far past the caches. Each step ends once the last of them has a new address. */
+function growingGslbs(scale: number): TenantLoad {
+  const forEach = (change: (client: KubeClient, name: string, host: string) => Promise<unknown>) =>
+    repeated(scale / 20, (client, index) => change(client, `app-${index}`, hostOf(index)));
+  const step = (name: string, target: string, bodyFor: (host: string) => object): TenantStep => ({
+    name,
+    apply: forEach(async (client, name, host) => {
+      const exposing = { metadata: { annotations: { [addressesAnnotation]: target } } };
+      for (const body of [bodyFor(host), exposing])
+        await client.patch(types.gslb, { namespace: tenantNamespace, name }, { type: "merge", body });
+    }),
+    answer: { name: hostOf(Math.ceil(scale / 20) - 1), target },
+  });
+  const created: TenantStep = {
+    name: "created",
+    apply: async (client) => {
+      await createBackend(client);
+      const addresses = ["192.0.2.10"];
+      await forEach((_, name, host) => createEmbedding(client, name, { hosts: [host], addresses }))(client);
+    },
+    answer: { name: hostOf(0), target: "192.0.2.10" },
+  };
+  const paths = indexes(5 * scale).map((index) => ({ ...pathTo(backend.name, 80), path: `/${index}` }));
+  const steps = [
+    created,
+    step("get large annotations", "192.0.2.11", () => ({
+      metadata: { annotations: { padding: "x".repeat(250 * scale) } },
+    })),
+    step("get many paths", "192.0.2.12", (host) => ({
+      spec: { ingress: { rules: [{ host, http: { paths } }] } },
+    })),
+  ];
+  return { name: "Served Gslbs that outgrow the caches", steps, followsPeers: false };
+}
+
+async function createBackend(client: KubeClient): Promise<void> {
+  await create(client, types.service, service(backend.name));
+  await create(client, types.slice, slice(backend.name, true));
+}
+
+function createEmbedding(
+  client: KubeClient,
+  name: string,
+  { hosts, addresses }: Readonly<Record<"hosts" | "addresses", readonly string[]>>,
+): Promise<unknown> {
+  const rules = hosts.map((host) => ({ host, http: { paths: [pathTo(backend.name, 80)] } }));
+  return create(client, types.gslb, {
+    ...gslb(name, { type: "roundRobin" }),
+    metadata: { name, annotations: { [addressesAnnotation]: addresses.join() } },
+    spec: { strategy: { type: "roundRobin" }, ingress: { rules } },
+  });
 }
