@@ -271,7 +271,7 @@ test("static records that are created between a Gslb's plan and its first write 
   await fixture.close();
 });
 
-test("static records that the cache lacks are kept", async () => {
+test("static records that the cache lacks are kept, and the Gslb gets an event", async () => {
   const { fixture, put, endpoint } = openWithStatic();
   const records = [entry("static", "A", "192.0.2.9")];
   put(records);
@@ -281,5 +281,6 @@ test("static records that the cache lacks are kept", async () => {
   await fixture.clock.advance(20_000);
   assert.deepEqual(endpoint().spec?.endpoints, records);
   assert.ok(fixture.logged.some(({ fields }) => /has the static record/.test(String(fields["error"]))));
+  assert.deepEqual([...new Set(fixture.reasons)], ["DNSEndpointNotOwned"]);
   await fixture.close();
 });

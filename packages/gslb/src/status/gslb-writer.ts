@@ -199,7 +199,7 @@ export class GslbWriter {
       await traced(span.child("SaveDNSEndpoint"), () =>
         this.#endpoints.write({
           desired: desiredEndpoint(gslb, records),
-          mutate: (current) => withRecordsIfFree(current, gslb, records),
+          mutate: (current) => this.#withRecordsIfFree(current, gslb, records),
           current: stored,
           decisions: recordDecisions(planned),
           signal,
@@ -218,6 +218,15 @@ export class GslbWriter {
     }
   }
 
+  /** Repeats the plan's checks, because the cache may have lacked this version. Throws, so that no status reports a write. */
+  #withRecordsIfFree(current: DnsEndpoint, gslb: Gslb, records: readonly DnsEndpointRecord[]): DnsEndpoint {
+    const staticRecords = staticRecordsIn(current, () => gslb);
+    const message = endpointProblem(current, gslb) ?? overwriteProblem(gslb, staticRecords, records);
+    if (message === undefined) return withRecords(current, gslb, records);
+    this.#options.events.record(gslb, { type: "Warning", reason: "DNSEndpointNotOwned", message });
+    throw new Error(message);
+  }
+
   /** The addresses that make a DNSEndpoint too large can do the same to the status, whose conditions must still be written. */
   async #writeRejection(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<void> {
     try {
@@ -231,18 +240,6 @@ export class GslbWriter {
       await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords } }, signal);
     }
   }
-}
-
-/** Repeats the plan's checks, because the cache may have lacked this version. Throws, so that no status reports a write. */
-function withRecordsIfFree(
-  current: DnsEndpoint,
-  gslb: Gslb,
-  records: readonly DnsEndpointRecord[],
-): DnsEndpoint {
-  const staticRecords = staticRecordsIn(current, () => gslb);
-  const problem = endpointProblem(current, gslb) ?? overwriteProblem(gslb, staticRecords, records);
-  if (problem !== undefined) throw new Error(problem);
-  return withRecords(current, gslb, records);
 }
 
 function isSameSpec(a: Gslb, b: Gslb): boolean {
