@@ -1,5 +1,6 @@
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
 import type { KubeClient } from "@meridian/controller";
+import { benchZone } from "../gslb/fleet-addresses.ts";
 import { backend, createGslb, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
 import {
   create,
@@ -76,11 +77,27 @@ function growingGslbs(scale: number): TenantLoad {
     answer: { name: hostOf(0), target: "192.0.2.10" },
   };
   const paths = indexes(5 * scale).map((index) => ({ ...pathTo(backend.name, 80), path: `/${index}` }));
-  const steps = [
+  const padding = "x".repeat(250 * scale);
+  const steps: readonly TenantStep[] = [
     created,
     step("get large annotations", "192.0.2.11", () => ({
-      metadata: { annotations: { padding: "x".repeat(250 * scale) } },
+      metadata: { annotations: { padding } },
     })),
+    {
+      name: "more are created with large annotations",
+      apply: repeated(0.6 * scale, async (client, index) => {
+        const name = `padded-${index}`;
+        await create(client, types.ingress, {
+          ...ingress(backend.name, `${name}.${benchZone}`),
+          metadata: { name },
+        });
+        await create(client, types.gslb, {
+          ...gslb(name, { type: "roundRobin" }),
+          metadata: { name, annotations: { padding, [addressesAnnotation]: "192.0.2.13" } },
+        });
+      }),
+      answer: { name: `padded-${Math.ceil(0.6 * scale) - 1}.${benchZone}`, target: "192.0.2.13" },
+    },
     step("get many paths", "192.0.2.12", (host) => ({
       spec: { ingress: { rules: [{ host, http: { paths } }] } },
     })),

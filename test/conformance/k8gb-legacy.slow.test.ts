@@ -169,7 +169,7 @@ test("legacy-service-annotation: a LoadBalancer Service with a hostname annotati
 });
 
 test("migration: the annotations and paths that the cache drops from a large Gslb are not lost", async () => {
-  const annotations = { note: "x".repeat(5_000) };
+  const annotations = { note: "x".repeat(200_000) };
   const backend = { service: { name, port: { number: 80 } } };
   const paths = Array.from({ length: 300 }, (_, at) => ({ path: `/${at}`, pathType: "Prefix", backend }));
   const ingress = { rules: [{ host: hostOf(name), http: { paths } }] };

@@ -89,7 +89,7 @@ export class RawCache<T extends ObjectLike> {
     const { transformLarge } = this.#options;
     if (transformLarge === undefined || object.length <= transformLarge.aboveBytes) return object;
     const smaller = this.#keepResult(reading, key, () => {
-      const whole = object.decode();
+      const whole = object.decodeOnce();
       const value = transformLarge.transform(whole);
       return value === whole ? undefined : value;
     });

@@ -169,12 +169,12 @@ export class LegacyMigrationController {
    */
   async #create(cached: Gslb, signal: AbortSignal): Promise<{ readonly requeueAfterMs: number } | undefined> {
     const { client } = this.#options;
-    const legacy = await wholeGslb(client, cached, signal);
-    if (legacy === undefined) return undefined;
-    const key = objectKey(legacy.metadata);
-    const successor = canonicalGslb(legacy);
+    const key = objectKey(cached.metadata);
     try {
       throwIfTruncated(cached);
+      const legacy = await wholeGslb(client, cached, signal);
+      if (legacy === undefined) return undefined;
+      const successor = canonicalGslb(legacy);
       await client.create(gslbType, successor, { dryRun: true, signal });
       await this.#ensureIngress(legacy, signal);
       await this.#detachIngress(legacy, signal);
@@ -186,7 +186,7 @@ export class LegacyMigrationController {
       if (!isWriteRejected(error)) throw error;
       const message = `${rejectedBy(error.message)} rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
       const note: EventNote = { type: "Warning", reason: "LegacyMigrationRefused", message };
-      this.#recordOnce(legacy, { once: message, note });
+      this.#recordOnce(cached, { once: message, note });
       return { requeueAfterMs: rejectedRetryMs };
     }
     return undefined;

@@ -20,6 +20,7 @@ import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
+import { isTrimmed } from "../resources/trimmed-gslb.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { FanOut } from "./fan-out.ts";
 import type { GslbController } from "./gslb-controller.ts";
@@ -77,7 +78,8 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
     const isSame =
       old.metadata.generation === gslb.metadata.generation &&
       old.metadata.uid === gslb.metadata.uid &&
-      deepEqual(old.spec, gslb.spec);
+      deepEqual(old.spec, gslb.spec) &&
+      deepEqual(unboundedMetadata(old), unboundedMetadata(gslb));
     if (isSame) gslbs.stored.checkStatus(old, gslb);
     else gslbs.enqueueEdited(key);
   };
@@ -89,6 +91,11 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
       gslbs.controller.enqueue(key);
     },
   });
+}
+
+/** A plan holds its Gslb's metadata, but the budget counts only the cached version. So a plan is replaced when a large part may shrink. */
+function unboundedMetadata(gslb: Gslb): unknown {
+  return [gslb.metadata.finalizers, gslb.metadata.ownerReferences, isTrimmed(gslb, "metadata")];
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {

@@ -3,6 +3,9 @@ import { objectKey, parseObjectKey } from "@meridian/kube";
 import type { Gslb } from "./gslb.ts";
 import { typeOfGslb } from "./legacy-gslb.ts";
 
+/** The hosts of a served Gslb's trimmed `spec.ingress` that are kept although they are not served. */
+export const newHostsMax = 100;
+
 type TrimmedPart = "metadata" | "spec.ingress";
 
 /** A cached Gslb from which `trimGslb` has dropped parts. The marker is part of the JSON, so that it survives a snapshot. */

@@ -1,11 +1,12 @@
-import type { EventRecorder, KubeClient, Lister } from "@meridian/controller";
+import { truncatedMapOf, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
-import { objectKey } from "@meridian/kube";
+import { objectKey, type ObjectMeta } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
+import { isTrimmed, wholeGslb } from "../resources/trimmed-gslb.ts";
 import { isStaleWrite } from "./api-errors.ts";
 import { conditionEvents, eventSubjects } from "./gslb-events.ts";
 import { isSameStatus } from "./same-status.ts";
@@ -47,8 +48,10 @@ export class GslbClient {
     const key = objectKey(gslb.metadata);
     const cached = this.#options.cache.gslbs.lister.get(key);
     if (await this.#isSame(gslb.status, desired)) return true;
-    // The API server ignores the metadata and spec in a status update, so their maps may be truncated.
-    const { apiVersion, kind, metadata, spec } = gslb;
+    const metadata = await this.#metadataToSend(gslb, signal);
+    if (metadata === undefined) return false;
+    // The API server ignores the spec in a status update, so it may be trimmed.
+    const { apiVersion, kind, spec } = gslb;
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),
@@ -72,6 +75,18 @@ export class GslbClient {
   forget(key: string): void {
     this.#written.delete(key);
     this.#statuses.forget(key);
+  }
+
+  /**
+   * The API server keeps labels and annotations that a status update lacks, but removes them from `managedFields`, so that
+   * server-side apply no longer prunes them. Long maps are not read, because decoding them would delay other namespaces.
+   */
+  async #metadataToSend(gslb: Gslb, signal: AbortSignal): Promise<ObjectMeta | undefined> {
+    if (!isTrimmed(gslb, "metadata") || truncatedMapOf(gslb) !== undefined) return gslb.metadata;
+    const whole = await wholeGslb(this.#options.client, gslb, signal);
+    if (whole === undefined) return undefined;
+    const { labels = {}, annotations = {} } = whole.metadata;
+    return { ...gslb.metadata, labels, annotations };
   }
 
   /** Comparing a large status takes tens of milliseconds, so other work runs after each field. */

@@ -272,7 +272,7 @@ test("status counts ignored Gslbs and reports an error, unlike for objects that 
   const { fleet, client, settle, flood, status, refused } = await open();
   await flood("demo", "abcdef");
   assert.deepEqual(await status(), [undefined, []]);
-  const annotations = padding;
+  const annotations = { "meridian/padding": padding.padding };
   await settle(createGslb(client(), "large", { strategy: { type: "roundRobin" }, annotations }));
   assert.deepEqual([refused(), await status()], [["Gslb demo/large"], [1, ["OverBudget"]]]);
   const events = await fleet.complete(client().list(eventType, { namespace: "demo" }));

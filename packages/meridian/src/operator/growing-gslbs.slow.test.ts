@@ -97,6 +97,35 @@ test("a served Gslb keeps its host and its metadata, whatever labels and annotat
   );
 });
 
+test("a status write includes the annotations that the cache drops, so that they keep their field manager", async (t) => {
+  const { client, settle, answer } = await open();
+  const writes = t.mock.method(client(), "updateStatus");
+  await settle(createIngress(client(), "app"));
+  await settle(createGslb(client(), "app", { strategy, annotations: { ...exposed, ...dense } }));
+  const sent = writes.mock.calls
+    .map(({ arguments: [, object] }) => object as Gslb)
+    .filter(({ kind }) => kind === "Gslb");
+  assert.deepEqual([answer("app"), sent.at(-1)!.metadata.annotations], [[address], { ...exposed, ...dense }]);
+});
+
+test("a large Gslb that has had no hosts is served again, and its plan holds no more than the cache", async () => {
+  const { fleet, client, settle, patch, answer } = await open();
+  const planned = () => {
+    const plans = new Map(fleet.clusters.get("eu")!.operator.readings.plans);
+    return (plans.get("demo/app") as unknown as { gslb: Gslb }).gslb.metadata;
+  };
+  await settle(createIngress(client(), "app"));
+  await settle(createGslb(client(), "app", { strategy, annotations: { ...exposed, ...dense } }));
+  await patch(gslbType, { metadata: { finalizers: numbered("example.com/f", 1_000) } });
+  for (const rules of [[{ http: rulesFor(["app"])[0]!.http }], rulesFor(["app"])])
+    await patch(ingressType, { spec: { rules } });
+  await patch(gslbType, { metadata: { finalizers: null } });
+  assert.deepEqual(
+    [answer("app"), planned().annotations, planned().finalizers],
+    [[address], exposed, undefined],
+  );
+});
+
 test("a served Gslb whose spec.ingress outgrows the caches keeps its hosts, and its Ingress follows every edit", async () => {
   const { fleet, createEmbedding, patch, answer, ingress, ignored, assertFollowsHealth } = await open();
   await createEmbedding(["a", "b"]);
