@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type Gslb } from "@meridian/gslb";
 import { ingressType, invalid, type ResourceType } from "@meridian/kube";
 import { addressesOf, host, name, FleetFixture } from "./fleet-fixture.ts";
 import { ingressRules, ClusterFixture, zone } from "./cluster-fixture.ts";
@@ -144,6 +144,31 @@ test("the number of records per Gslb (hosts times addresses) is limited before a
   assert.equal(await fixture.condition(name, "Accepted"), "False TooManyRecords");
   assert.match(await fixture.dig(`h49.${zone}`), /^data /);
   assert.equal(await fixture.dig(`h50.${zone}`), "nxdomain");
+  await fixture.close();
+});
+
+test("past that limit, served hosts lose some addresses, and no new host displaces them", async () => {
+  const fixture = await ClusterFixture.open();
+  await fixture.serve(name);
+  const hosts = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`h${index}.${zone}`, name]));
+  await fixture.ingress(name, hosts);
+  await fixture.gslb(name, toIngress, { annotations: exposedAt("192.0.2.1") });
+  await fixture.settle();
+  const addresses = [...Array.from({ length: 200 }, (_, index) => `10.9.0.${index}`), "2001:db8::1"];
+  await fixture.patch(gslbType, name, { metadata: { annotations: exposedAt(addresses.join()) } });
+  await fixture.patch(ingressType, name, {
+    spec: { rules: ingressRules({ [`new.${zone}`]: name, ...hosts }) },
+  });
+  await fixture.settle();
+  const { status } = (await fixture.find<Gslb>(gslbType, name))!;
+  const answered = status!.healthyRecords[`h299.${zone}`]!;
+  assert.deepEqual(
+    [status!.servers!.length, answered.length, answered.includes("2001:db8::1")],
+    [300, 166, true],
+  );
+  assert.match(await fixture.dig(`h299.${zone}`), /^data /);
+  assert.equal(await fixture.dig(`new.${zone}`), "nxdomain");
+  assert.equal(await fixture.condition(name, "Accepted"), "False TooManyRecords");
   await fixture.close();
 });
 

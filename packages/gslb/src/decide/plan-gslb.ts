@@ -1,14 +1,15 @@
 import { ownField, type Condition } from "@meridian/kube";
 import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
-import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { canonicalName } from "../names/dns-name.ts";
 import { addressTest } from "../policy/address-filter.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { settingsOf } from "../policy/published-policy.ts";
-import { balancedHostProblem, isLocalTargetsName } from "../protocol/local-targets-name.ts";
+import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbServer, GslbStatus } from "../resources/gslb.ts";
 import { hostServicesMax, lastAddresses } from "../resources/status-limits.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { admitHosts } from "./admit-hosts.ts";
 import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
 import { withAliases, withConditions, type ConditionOutcome } from "./conditions/condition-types.ts";
@@ -18,7 +19,7 @@ import { annotatedSettings, parseGslbPolicy, type ParsedPolicy } from "./gslb-po
 import type { BackendState, EndpointProblem, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import { readHealthCheck } from "./health/health-check-settings.ts";
 import { healthHistory } from "./health/health-labels.ts";
-import type { HostPlan, RefusedHost } from "./host-plan.ts";
+import type { HostPlan } from "./host-plan.ts";
 import { allDownModeOf, storedHosts, type StoredHost } from "./host-records.ts";
 import { nextOutageReportAt, peerHasGslb } from "./peer-view.ts";
 import { answerHost, planHost, type AnswerInputs } from "./plan-host.ts";
@@ -42,11 +43,6 @@ export interface GslbPlan {
   readonly policyDifference?: PolicyDifference;
 }
 
-/**
- * Limit on hosts times local addresses, roughly what fits in a DNSEndpoint. Without it, a tenant could request millions
- * of records with two small objects.
- */
-const localRecordsMax = 50_000;
 /** Other writers' conditions are kept up to this number. Each is compared with all others, and can be a metric series. */
 const keptConditionsMax = 100;
 
@@ -81,8 +77,7 @@ export function* planInSteps(
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
   const stored = storedHosts(snapshot.stored ?? []);
   yield;
-  const addresses = addressesByHost(snapshot, stored);
-  const { accepted, refused } = yield* admitHosts(servers, snapshot, addresses);
+  const { accepted, refused } = yield* admitHosts(servers, snapshot, addressesByHost(snapshot, stored));
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
@@ -94,7 +89,7 @@ export function* planInSteps(
   const hosts: HostPlan[] = [];
   const records: DnsEndpointRecord[] = [];
   const hostExpiries = new Set<number | undefined>();
-  for (const { server, zone } of accepted) {
+  for (const { server, zone, exposed } of accepted) {
     const host = planHost(server, {
       snapshot,
       policy: policy.policy,
@@ -102,7 +97,7 @@ export function* planInSteps(
       settings,
       passesFilter,
       zone,
-      exposed: addresses(server.host),
+      exposed,
       stored,
       backend,
       shared,
@@ -343,41 +338,6 @@ function exposedIps(snapshot: GslbSnapshot, hosts: readonly HostPlan[]): readonl
   const all =
     snapshot.exposed.hosts === undefined ? [sharedAddresses(snapshot)] : hosts.map(({ exposed }) => exposed);
   return [...new Set([...all.flatMap(({ A }) => A), ...all.flatMap(({ AAAA }) => AAAA)])];
-}
-
-function* admitHosts(
-  servers: readonly Server[],
-  snapshot: GslbSnapshot,
-  addresses: (host: string) => FamilyTargets,
-): Steps<{ accepted: { server: Server; zone: string }[]; refused: RefusedHost[] }> {
-  const accepted: { server: Server; zone: string }[] = [];
-  const refused: RefusedHost[] = [];
-  for (const server of servers) {
-    const { host } = server;
-    const zone = zoneOf(host, snapshot.zones);
-    const problem = balancedHostProblem(host, zone);
-    const holder = snapshot.otherHolder(host);
-    const { A, AAAA } = addresses(host);
-    const addressCount = A.length + AAAA.length;
-    if (problem !== undefined) {
-      refused.push({ host, reason: "HostInvalid", message: `host ${host} is invalid: ${problem}` });
-    } else if (zone === undefined) {
-      const zones = snapshot.zones.length === 0 ? "none exists" : snapshot.zones.join(", ");
-      const message = `host ${host} is not in a delegated zone (${zones}); change the host, or create a ZoneDelegation for its zone`;
-      refused.push({ host, reason: "HostOutsideZones", message });
-    } else if (holder !== undefined) {
-      const isCanary = snapshot.reference.kind === "resolved" && snapshot.reference.isCanary === true;
-      const message = isCanary
-        ? `host ${host} is already used by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
-        : `host ${host} is already used by the older Gslb ${holder}; remove it from one of the two`;
-      refused.push({ host, reason: "HostConflict", message });
-    } else if ((accepted.length + 1) * addressCount > localRecordsMax) {
-      const message = `host ${host} is skipped: with ${addressCount} addresses per host, this Gslb would exceed the limit of ${localRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
-      refused.push({ host, reason: "TooManyRecords", message });
-    } else accepted.push({ server, zone });
-    yield;
-  }
-  return { accepted, refused };
 }
 
 /** Memoizes Service health. Many hosts may share a Service, and each check scans all its endpoints. */

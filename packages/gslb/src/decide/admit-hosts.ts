@@ -1,0 +1,102 @@
+import { getOrInsert } from "@meridian/runtime/internal";
+import type { FamilyTargets } from "../names/address-family.ts";
+import { canonicalName, zoneOf } from "../names/dns-name.ts";
+import { balancedHostProblem } from "../protocol/local-targets-name.ts";
+import type { Steps } from "../tasks/steps.ts";
+import type { GslbSnapshot, Server } from "./gslb-snapshot.ts";
+import type { RefusedHost } from "./host-plan.ts";
+
+/**
+ * Limit on hosts times local addresses, roughly what fits in a DNSEndpoint. Without it, a tenant could request millions
+ * of records with two small objects.
+ */
+const localRecordsMax = 50_000;
+const recordsRemedy = `this Gslb would exceed the limit of ${localRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
+
+interface ValidHost {
+  readonly server: Server;
+  readonly zone: string;
+  /** This cluster's addresses for the host. */
+  readonly exposed: FamilyTargets;
+}
+
+export interface AdmittedHosts {
+  readonly accepted: readonly ValidHost[];
+  readonly refused: readonly RefusedHost[];
+}
+
+/** Decides which of a Gslb's hosts it serves, and with which addresses. */
+export function* admitHosts(
+  servers: readonly Server[],
+  snapshot: GslbSnapshot,
+  addresses: (host: string) => FamilyTargets,
+): Steps<AdmittedHosts> {
+  const valid: ValidHost[] = [];
+  const refused: RefusedHost[] = [];
+  for (const server of servers) {
+    const { host } = server;
+    const zone = zoneOf(host, snapshot.zones);
+    const problem = balancedHostProblem(host, zone);
+    const holder = snapshot.otherHolder(host);
+    if (problem !== undefined) {
+      refused.push({ host, reason: "HostInvalid", message: `host ${host} is invalid: ${problem}` });
+    } else if (zone === undefined) {
+      const zones = snapshot.zones.length === 0 ? "none exists" : snapshot.zones.join(", ");
+      const message = `host ${host} is not in a delegated zone (${zones}); change the host, or create a ZoneDelegation for its zone`;
+      refused.push({ host, reason: "HostOutsideZones", message });
+    } else if (holder !== undefined) {
+      const isCanary = snapshot.reference.kind === "resolved" && snapshot.reference.isCanary === true;
+      const message = isCanary
+        ? `host ${host} is already used by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
+        : `host ${host} is already used by the older Gslb ${holder}; remove it from one of the two`;
+      refused.push({ host, reason: "HostConflict", message });
+    } else valid.push({ server, zone, exposed: addresses(host) });
+    yield;
+  }
+  if (valid.every(({ exposed }) => valid.length * countOf(exposed) <= localRecordsMax))
+    return { accepted: valid, refused };
+  const limited = yield* withinRecordLimit(valid, snapshot);
+  return { accepted: limited.accepted, refused: [...refused, ...limited.refused] };
+}
+
+/** The hosts in the status stay served, with fewer addresses if need be. New hosts get the room that they leave. */
+function* withinRecordLimit(valid: readonly ValidHost[], { gslb }: GslbSnapshot): Steps<AdmittedHosts> {
+  const served = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
+  const isServed = valid.map(({ server }) => served.has(canonicalName(server.host)));
+  let hostCount = isServed.filter(Boolean).length;
+  const addressesMax = Math.floor(localRecordsMax / hostCount);
+  const accepted: ValidHost[] = [];
+  const refused: RefusedHost[] = [];
+  // Most hosts share their addresses.
+  const truncated = new Map<FamilyTargets, FamilyTargets>();
+  for (const [index, each] of valid.entries()) {
+    const { host } = each.server;
+    const count = countOf(each.exposed);
+    if (isServed[index] !== true) {
+      const message = `host ${host} is skipped: with ${count} addresses per host, ${recordsRemedy}`;
+      if ((hostCount + 1) * count > localRecordsMax)
+        refused.push({ host, reason: "TooManyRecords", message });
+      else {
+        accepted.push(each);
+        hostCount += 1;
+      }
+    } else if (count > addressesMax) {
+      const message = `the served hosts use only ${addressesMax} of ${count} addresses, because ${recordsRemedy}`;
+      if (truncated.size === 0) refused.unshift({ host, reason: "TooManyRecords", message });
+      const exposed = getOrInsert(truncated, each.exposed, () => firstAddresses(each.exposed, addressesMax));
+      accepted.push({ ...each, exposed });
+    } else accepted.push(each);
+    yield;
+  }
+  return { accepted, refused };
+}
+
+/** The larger family loses addresses first, and neither loses its last one. */
+function firstAddresses({ A, AAAA }: FamilyTargets, count: number): FamilyTargets {
+  const ipv4 = A.slice(0, Math.max(1, Math.ceil(count / 2), count - AAAA.length));
+  return { A: ipv4, AAAA: AAAA.slice(0, Math.max(1, count - ipv4.length)) };
+}
+
+function countOf({ A, AAAA }: FamilyTargets): number {
+  return A.length + AAAA.length;
+}
