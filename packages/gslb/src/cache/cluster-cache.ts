@@ -135,7 +135,10 @@ export class ClusterCache implements ReferenceSource {
     const backend = memoizeOnList(slices, ["backend", this.services.versionOf(key), ports], () =>
       backendState(this.services.lister.get(key), slices, ports),
     );
-    const isIgnored = backend.state === "notFound" && this.omission(this.services.type, key) !== undefined;
+    const isIgnored =
+      backend.state === "notFound"
+        ? this.omission(this.services.type, key) !== undefined
+        : this.budget?.hasOmittedSlices(key) === true;
     return isIgnored ? { ...backend, isIgnored } : backend;
   }
 
@@ -178,6 +181,10 @@ export class ClusterCache implements ReferenceSource {
 
   omission(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined {
     return this.budget?.omission(kind, key);
+  }
+
+  omittedMatch(selection: Selection): string | undefined {
+    return this.budget?.omittedMatch(selection);
   }
 
   /** The informer for a referenced kind that is always watched. */

@@ -18,6 +18,7 @@ export interface GslbControllerOptions {
     EmbeddedIngressOptions["cache"] &
     ReferenceSource & {
       readonly budget?: Pick<CacheBudget, "setPlanned"> | undefined;
+      readonly legacyGslbs?: Pick<Lister<Gslb>, "get">;
       readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus">> & {
         readonly lister: Pick<Lister<Gslb>, "keys">;
       };

@@ -35,6 +35,8 @@ export interface ReferenceSource {
   matching(selection: Selection): readonly string[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
+  /** The key of such an object that the selector matches. */
+  omittedMatch?(selection: Selection): string | undefined;
 }
 
 /** The dependency key for an object: `routes.example demo/app`. */

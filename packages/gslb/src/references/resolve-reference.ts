@@ -86,7 +86,7 @@ export function* resolveInSteps(
   const found =
     target.by === "name"
       ? findObject(reads, target.kind.objects, { key: target.key, namedBy: "spec.resourceRef" })
-      : yield* bySelector(target, reads, source);
+      : yield* bySelector(target, { reads, source, gslb });
   if (found.is === "pending") return { ...pendingReference(gslb, source), reads };
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
@@ -172,8 +172,11 @@ function* routedOutcome(
 
 function* bySelector(
   { kind: { objects }, namespace, selector }: Extract<ReferenceTarget, { by: "selector" }>,
-  reads: RecordedReads,
-  source: ReferenceSource,
+  {
+    reads,
+    source,
+    gslb,
+  }: { readonly reads: RecordedReads; readonly source: ReferenceSource; readonly gslb: Gslb },
 ): Steps<Found<KubeObject>> {
   let found = reads.selectKeys(objects, selector, namespace);
   const decoding = found.length === 1 ? source.decodeInSteps?.(objects, found[0]!) : undefined;
@@ -182,7 +185,11 @@ function* bySelector(
     // The labels may have moved to another object meanwhile.
     found = source.matching({ kind: objects, selector, namespace });
   }
-  if (found.length === 1) return findObject(reads, objects, { key: found[0]!, namedBy: "spec.resourceRef" });
+  // The search reads all ignored objects of the kind, so it is only for a Gslb that has hosts to keep.
+  const mayBeOmitted = found.length === 0 && (gslb.status?.servers?.length ?? 0) > 0;
+  const omitted = mayBeOmitted ? source.omittedMatch?.({ kind: objects, selector, namespace }) : undefined;
+  const key = found.length === 1 ? found[0] : omitted;
+  if (key !== undefined) return findObject(reads, objects, { key, namedBy: "spec.resourceRef" });
   const unavailable = unavailableKind(reads, objects);
   if (unavailable !== undefined) return unavailable;
   const all = found.map((key) => parseObjectKey(key).name);

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType, type Gslb } from "@meridian/gslb";
-import { findCondition, ingressType, type Ingress, type ResourceType } from "@meridian/kube";
+import { customResourceDefinitions, gslbType, legacyGslbType, type Gslb } from "@meridian/gslb";
+import {
+  customResourceDefinitionType,
+  endpointSliceType,
+  findCondition,
+  ingressType,
+  type Ingress,
+  type ResourceType,
+} from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 
@@ -199,4 +206,77 @@ test("an Ingress that outgrows the caches displaces neither a selected Ingress n
       [[address, address, address], ["Ingress app"]],
     );
   }
+});
+
+test("a Gslb keeps its hosts while the Ingress that it selects is ignored, until that loses its label", async () => {
+  const { client, settle, patch, answer, gslb, assertFollowsHealth } = await open();
+  await settle(createIngress(client(), "app", { targets: [address] }));
+  await settle(createGslb(client(), "app", { strategy }));
+  const labels = { app: "shop", tier: "web" };
+  const reason = async () => findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason;
+  await patch(ingressType, { metadata: { labels } });
+  await patch(gslbType, { spec: { resourceRef: { name: null, matchLabels: labels } } });
+  await patch(ingressType, { metadata: { annotations: dense } });
+  await assertFollowsHealth("app");
+  assert.equal(await reason(), "KindUnreadable");
+  await patch(ingressType, { metadata: { labels: { tier: "old" } } });
+  assert.deepEqual([answer("app"), await reason()], [[], "NotFound"]);
+});
+
+test("a host that is removed from spec.ingress is withdrawn although the generated Ingress is ignored", async () => {
+  const { createEmbedding, patch, answer, ignored, assertFollowsHealth } = await open();
+  await createEmbedding(["a", "b"]);
+  await patch(ingressType, { metadata: { annotations: dense } });
+  assert.deepEqual([answer("b"), ignored()], [[address], ["Ingress app"]]);
+  await patch(gslbType, { spec: { ingress: { rules: rulesFor(["a"]) } } });
+  assert.deepEqual(answer("b"), []);
+  await assertFollowsHealth("a");
+  assert.deepEqual(answer("b"), []);
+});
+
+test("a host that is unhealthy while an EndpointSlice is ignored names the cause", async () => {
+  const { client, settle, createEmbedding, answer, gslb } = await open();
+  await createEmbedding(["a"]);
+  for (const name of numbered("large", 16))
+    await settle(
+      client().create(endpointSliceType, {
+        apiVersion: "discovery.k8s.io/v1",
+        kind: "EndpointSlice",
+        addressType: "IPv4" as const,
+        metadata: { ...ref, name, labels: { "kubernetes.io/service-name": "app" } },
+        endpoints: Array.from({ length: 1_000 }, (_, at) => ({
+          addresses: [`10.245.${at >> 8}.${at & 255}`],
+          conditions: { ready: name === "large9" },
+          nodeName: "node",
+        })),
+      }),
+    );
+  await settle(setBackendReady(client(), "app", false));
+  assert.deepEqual(answer("a"), []);
+  const { message } = findCondition((await gslb()).status!.conditions, "Healthy")!;
+  assert.match(message, /an EndpointSlice of Service demo\/app is ignored, because its namespace exceeds/);
+});
+
+test("a migration keeps the hosts of a legacy Gslb whose Ingress is ignored", async () => {
+  const { fleet, client, settle, patch, answer, gslb, assertFollowsHealth } = await open();
+  const definition = customResourceDefinitions.find(({ spec }) => spec.group === legacyGslbType.group)!;
+  await settle(client().apply(customResourceDefinitionType, definition, { fieldManager: "test" }));
+  await settle(
+    client().create<Gslb>(legacyGslbType, {
+      apiVersion: "k8gb.absa.oss/v1beta1",
+      kind: "Gslb",
+      metadata: { ...ref, annotations: exposed },
+      spec: { strategy, ingress: { rules: rulesFor(["a"]) } },
+    }),
+  );
+  await patch(ingressType, { metadata: { annotations: dense } });
+  const body = { metadata: { labels: { "k8gb.io/migration-requested": "true" } } };
+  await fleet.complete(client().patch(legacyGslbType, ref, { type: "merge", body }));
+  for (let step = 0; step < 300; step++) {
+    await fleet.pass(20);
+    assert.deepEqual(answer("a"), [address]);
+  }
+  assert.equal(findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason, "KindUnreadable");
+  await settle(client().delete(legacyGslbType, ref));
+  await assertFollowsHealth("a");
 });

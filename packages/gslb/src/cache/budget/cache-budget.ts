@@ -5,8 +5,16 @@ import {
   type InformerOptions,
   type InformerRuntime,
 } from "@meridian/controller";
-import { apiVersionOf, objectKey, parseObjectKey, type KubeObject } from "@meridian/kube";
+import {
+  apiVersionOf,
+  deepEqual,
+  endpointSliceType,
+  objectKey,
+  parseObjectKey,
+  type KubeObject,
+} from "@meridian/kube";
 import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
+import type { Selection } from "../../references/reference-source.ts";
 import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
@@ -31,6 +39,7 @@ import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
 import { FetchSchedule } from "./fetch-schedule.ts";
 import { mapLimitFor } from "./map-limit.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
+import { surelyMatches } from "./selector-keys.ts";
 import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
@@ -46,7 +55,7 @@ export interface CacheBudgetOptions {
 }
 
 interface CacheBudgetEvents {
-  /** An object has been omitted, or an omitted one has been deleted. Informer handlers may have seen neither. */
+  /** An object has been omitted, or an omitted one has been deleted or relabelled. Informer handlers may have seen none of that. */
   change: [type: Informer["type"], key: string];
   /** What the caches take of the total budget, or would take of a larger one, has changed. */
   charge: [bytes: number, wantedBytes: number];
@@ -97,6 +106,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
   /** The object to report for each namespace that overflows, or whose omitted objects have not returned yet. */
   #reported: ReadonlyMap<string, CacheDemand> = new Map();
+  /** Computed on demand, and again after each change. */
+  #servicesWithOmittedSlices: ReadonlySet<string> | undefined;
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
@@ -280,6 +291,28 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return undefined;
   }
 
+  /** An object that is not cached, and that a selector matches. See `surelyMatches`. */
+  omittedMatch({ kind, selector, namespace = "" }: Selection): string | undefined {
+    if (!this.#reported.has(namespace)) return undefined;
+    const matches = surelyMatches(namespace, kind.kind, selector);
+    for (const tracked of this.#tracked.values()) {
+      const { type } = tracked.informer;
+      if (type.group !== kind.group || type.plural !== kind.plural) continue;
+      return missingKeys(tracked).find((key) => matches(tracked.demands.get(key)?.selectedAs ?? []));
+    }
+    return undefined;
+  }
+
+  hasOmittedSlices(serviceKey: string): boolean {
+    if (!this.#reported.has(namespaceOf(serviceKey))) return false;
+    this.#servicesWithOmittedSlices ??= new Set(
+      [...this.#tracked.values()]
+        .filter(({ informer }) => informer.type.kind === endpointSliceType.kind)
+        .flatMap(({ omitted, demands }) => Array.from(omitted, (key) => demands.get(key)!.usedAs)),
+    );
+    return this.#servicesWithOmittedSlices.has(serviceKey);
+  }
+
   /**
    * Applies pending changes now.
    *
@@ -331,8 +364,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #admits(tracked: Tracked, stored: CacheDemand): boolean {
     const { key } = stored;
-    const cachedBytes = tracked.omitted.has(key) ? 0 : (tracked.demands.get(key)?.bytes ?? 0);
+    const before = tracked.demands.get(key);
+    const cachedBytes = tracked.omitted.has(key) ? 0 : (before?.bytes ?? 0);
     const demand = this.#count(tracked, stored);
+    if (tracked.omitted.has(key) && !deepEqual(before?.selectedAs, demand.selectedAs))
+      this.emit("change", tracked.informer.type, key);
     if (!this.#fits(demand)) this.#omit(tracked, key);
     else {
       if (tracked.omitted.delete(key)) tracked.returning.add(key);
@@ -379,12 +415,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #omit({ informer, omitted }: Tracked, key: string): void {
     if (omitted.has(key)) return;
     omitted.add(key);
+    this.#servicesWithOmittedSlices = undefined;
     informer.evict(key);
     this.emit("change", informer.type, key);
   }
 
   #onChange(): void {
     const { limits } = this.#options;
+    this.#servicesWithOmittedSlices = undefined;
     const bytes = chargedBytes(limits, this.#usedBytes);
     const wantedBytes = chargedBytes(limits, Math.min(limits.cacheBytes, this.#accounts.excessBytes));
     if (bytes !== this.#charge.bytes || wantedBytes !== this.#charge.wantedBytes) {

@@ -30,6 +30,26 @@ export function selectorKeys(
   return hashed(namespace, kind, [manyLabels, ...labels]);
 }
 
+/** Tests an object by its `labelKeys`. It is false if the keys cannot tell, as for `Exists` or an object with many labels. */
+export function surelyMatches(
+  namespace: string,
+  kind: string,
+  { requirements }: LabelSelector,
+): (keys: readonly number[]) => boolean {
+  const [complete] = hashed(namespace, kind, [anyLabels]);
+  const tests = requirements.map(({ key, operator, values }) => {
+    const listed = hashed(
+      namespace,
+      kind,
+      values.map((value) => `${key}=${value}`),
+    );
+    const isListed = (keys: readonly number[]): boolean => listed.some((each) => keys.includes(each));
+    if (operator === "=" || operator === "in") return isListed;
+    return (keys: readonly number[]) => (operator === "!=" || operator === "notin") && !isListed(keys);
+  });
+  return (keys) => keys[0] === complete && tests.every((test) => test(keys));
+}
+
 function hashed(namespace: string, kind: string, labels: readonly string[]): readonly number[] {
   return labels.map((label) => textHash(`${namespace} ${kind} ${label}`));
 }

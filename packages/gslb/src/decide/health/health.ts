@@ -8,7 +8,7 @@ export type BackendHealth = "healthy" | "unhealthy" | "notFound";
 export interface BackendState {
   readonly state: BackendHealth;
   readonly readyEndpoints: number;
-  /** Set if the Service is `notFound` only because the cache budget omits it. */
+  /** Set if the cache budget omits the Service, which is then `notFound`, or some of its EndpointSlices. */
   readonly isIgnored?: boolean;
   /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
   readonly unreadyEndpoints?: number;
