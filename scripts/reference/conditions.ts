@@ -60,7 +60,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "TooManyRecords",
         "False",
-        "The Gslb's hosts times this cluster's addresses exceed 50,000. The remaining hosts are rejected.",
+        "The Gslb's hosts times this cluster's addresses exceed 50,000. New hosts are rejected, and served ones use only the first addresses.",
         "Split the Gslb, or expose fewer addresses.",
       ],
       [

@@ -24,6 +24,7 @@ import { replicaProblems } from "./replica-problems.ts";
 const gslbRemedies = new Map([
   ["Accepted", "Correct the field, annotation or host that the message names."],
   ["HostConflict", "Remove the host from one of the two Gslbs."],
+  ["TooManyRecords", "Expose fewer addresses, or split the hosts across several Gslbs."],
   ["OverBudget", "Remove hosts or addresses, or raise the limits that the message names."],
   ["ResolvedRefs", "Create or correct the object that the message names, or spec.resourceRef."],
   [

@@ -2,6 +2,7 @@ import { getOrInsert } from "@meridian/runtime/internal";
 import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
+import { fairShare } from "../resources/fair-share.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import type { RefusedHost } from "./host-plan.ts";
@@ -20,6 +21,14 @@ interface ValidHost {
   readonly exposed: FamilyTargets;
 }
 
+type AddressTest = (address: string) => boolean;
+
+export interface HostAddresses {
+  readonly addresses: (host: string) => FamilyTargets;
+  /** Set if the Gslb has an address filter. */
+  readonly passesFilter: AddressTest | undefined;
+}
+
 export interface AdmittedHosts {
   readonly accepted: readonly ValidHost[];
   readonly refused: readonly RefusedHost[];
@@ -29,7 +38,7 @@ export interface AdmittedHosts {
 export function* admitHosts(
   servers: readonly Server[],
   snapshot: GslbSnapshot,
-  addresses: (host: string) => FamilyTargets,
+  { addresses, passesFilter = () => true }: HostAddresses,
 ): Steps<AdmittedHosts> {
   const valid: ValidHost[] = [];
   const refused: RefusedHost[] = [];
@@ -53,48 +62,59 @@ export function* admitHosts(
     } else valid.push({ server, zone, exposed: addresses(host) });
     yield;
   }
-  if (valid.every(({ exposed }) => valid.length * countOf(exposed) <= localRecordsMax))
+  if (valid.reduce((sum, { exposed }) => sum + countOf(exposed), 0) <= localRecordsMax)
     return { accepted: valid, refused };
-  const limited = yield* withinRecordLimit(valid, snapshot);
+  const limited = yield* withinRecordLimit(valid, snapshot, passesFilter);
   return { accepted: limited.accepted, refused: [...refused, ...limited.refused] };
 }
 
 /** The hosts in the status stay served, with fewer addresses if need be. New hosts get the room that they leave. */
-function* withinRecordLimit(valid: readonly ValidHost[], { gslb }: GslbSnapshot): Steps<AdmittedHosts> {
-  const served = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
-  const isServed = valid.map(({ server }) => served.has(canonicalName(server.host)));
-  let hostCount = isServed.filter(Boolean).length;
-  const addressesMax = Math.floor(localRecordsMax / hostCount);
+function* withinRecordLimit(
+  valid: readonly ValidHost[],
+  { gslb }: GslbSnapshot,
+  passesFilter: AddressTest,
+): Steps<AdmittedHosts> {
+  const inStatus = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
+  const served = new Set(valid.filter(({ server }) => inStatus.has(canonicalName(server.host))));
+  const servedCounts = Array.from(served, ({ exposed }) => countOf(exposed));
+  const addressesMax = fairShare(servedCounts, localRecordsMax);
+  let freeRecords = servedCounts.reduce((free, count) => free - count, localRecordsMax);
   const accepted: ValidHost[] = [];
   const refused: RefusedHost[] = [];
   // Most hosts share their addresses.
   const truncated = new Map<FamilyTargets, FamilyTargets>();
-  for (const [index, each] of valid.entries()) {
+  for (const each of valid) {
     const { host } = each.server;
     const count = countOf(each.exposed);
-    if (isServed[index] !== true) {
-      const message = `host ${host} is skipped: with ${count} addresses per host, ${recordsRemedy}`;
-      if ((hostCount + 1) * count > localRecordsMax)
-        refused.push({ host, reason: "TooManyRecords", message });
-      else {
-        accepted.push(each);
-        hostCount += 1;
-      }
-    } else if (count > addressesMax) {
+    if (served.has(each) && count > addressesMax) {
       const message = `the served hosts use only ${addressesMax} of ${count} addresses, because ${recordsRemedy}`;
       if (truncated.size === 0) refused.unshift({ host, reason: "TooManyRecords", message });
-      const exposed = getOrInsert(truncated, each.exposed, () => firstAddresses(each.exposed, addressesMax));
-      accepted.push({ ...each, exposed });
-    } else accepted.push(each);
+      const truncate = (): FamilyTargets => firstAddresses(each.exposed, addressesMax, passesFilter);
+      accepted.push({ ...each, exposed: getOrInsert(truncated, each.exposed, truncate) });
+    } else if (served.has(each) || count <= freeRecords) {
+      if (!served.has(each)) freeRecords -= count;
+      accepted.push(each);
+    } else {
+      const message = `host ${host} is skipped: with ${count} addresses per host, ${recordsRemedy}`;
+      refused.push({ host, reason: "TooManyRecords", message });
+    }
     yield;
   }
   return { accepted, refused };
 }
 
-/** The larger family loses addresses first, and neither loses its last one. */
-function firstAddresses({ A, AAAA }: FamilyTargets, count: number): FamilyTargets {
-  const ipv4 = A.slice(0, Math.max(1, Math.ceil(count / 2), count - AAAA.length));
-  return { A: ipv4, AAAA: AAAA.slice(0, Math.max(1, count - ipv4.length)) };
+/**
+ * The larger family loses addresses first, and neither loses its last one. Those that pass the address filter are preferred,
+ * and otherwise text order decides, so that all replicas keep the same ones.
+ */
+function firstAddresses({ A, AAAA }: FamilyTargets, count: number, passesFilter: AddressTest): FamilyTargets {
+  const first = (addresses: readonly string[], length: number): readonly string[] => {
+    const sorted = addresses.toSorted();
+    const ranked = new Set([...sorted.filter(passesFilter), ...sorted]);
+    return [...ranked].slice(0, Math.max(1, length));
+  };
+  const ipv4 = first(A, Math.max(Math.ceil(count / 2), count - AAAA.length));
+  return { A: ipv4, AAAA: first(AAAA, count - ipv4.length) };
 }
 
 function countOf({ A, AAAA }: FamilyTargets): number {

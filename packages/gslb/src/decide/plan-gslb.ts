@@ -77,14 +77,15 @@ export function* planInSteps(
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
   const stored = storedHosts(snapshot.stored ?? []);
   yield;
-  const { accepted, refused } = yield* admitHosts(servers, snapshot, addressesByHost(snapshot, stored));
+  const passesFilter = settings.addressFilter && addressTest(settings.addressFilter);
+  const addresses = addressesByHost(snapshot, stored);
+  const { accepted, refused } = yield* admitHosts(servers, snapshot, { addresses, passesFilter });
 
   const isGone = reference.kind === "failed" && reference.gone;
   const backend = memoizedBackends(snapshot);
   // The check does not depend on the spec, so an invalid spec does not bring a failing address back.
   const healthCheck =
     policy.policy?.healthCheck ?? readHealthCheck(new AnnotationReader(gslb.metadata.annotations));
-  const passesFilter = settings.addressFilter && addressTest(settings.addressFilter);
   const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   const hosts: HostPlan[] = [];
   const records: DnsEndpointRecord[] = [];

@@ -1,4 +1,5 @@
 import type { BudgetConfig } from "../../config/budget-config.ts";
+import { fairShare } from "../../resources/fair-share.ts";
 
 export type CacheLimits = Pick<
   BudgetConfig,
@@ -272,17 +273,6 @@ function tierOf(demand: CacheDemand, { used, wanted, firstOversized, firstDeferr
 
 function byKey(a: CacheDemand, b: CacheDemand): number {
   return byText(a.key, b.key) || byText(a.kind, b.kind);
-}
-
-/** The max-min fair share of `limit`: the cap on each amount, given that smaller amounts are granted in full. */
-function fairShare(wanted: readonly number[], limit: number): number {
-  let free = limit;
-  for (const [index, amount] of wanted.toSorted((a, b) => a - b).entries()) {
-    const share = Math.floor(free / (wanted.length - index));
-    if (amount > share) return share;
-    free -= amount;
-  }
-  return Infinity;
 }
 
 function byText(a: string, b: string): number {
