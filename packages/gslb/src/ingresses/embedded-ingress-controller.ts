@@ -1,7 +1,9 @@
 import type { Controller, KubeClient, Lister, ReconcileResult } from "@meridian/controller";
+import { ingressType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
+import type { ReferenceSource } from "../references/reference-source.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isTrimmed, wholeGslb } from "../resources/trimmed-gslb.ts";
 import { rejectedRetryMs } from "../status/api-errors.ts";
@@ -9,7 +11,8 @@ import { writeController, type WritingObservers } from "../status/write-controll
 
 export interface EmbeddedIngressOptions extends WritingObservers {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
-  readonly cache: IngressCache & { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
+  readonly cache: IngressCache &
+    Pick<ReferenceSource, "omission"> & { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
   /** Only the leader writes to the API server. */
   readonly isLeader: () => boolean;
   /** Called when the API server rejects a Gslb's Ingress, or an earlier rejection no longer applies. */
@@ -78,7 +81,8 @@ export class EmbeddedIngressController {
     const { client, cache } = this.#options;
     const options = { client, cache, log: this.#runtime.log, signal };
     if (!isTrimmed(cached, "spec.ingress")) return writeEmbeddedIngress(cached, options);
-    const ingressVersion = cache.ingresses.lister.get(key)?.metadata.resourceVersion;
+    const isIgnored = cache.omission?.(ingressType, key) !== undefined;
+    const ingressVersion = isIgnored ? "ignored" : cache.ingresses.lister.get(key)?.metadata.resourceVersion;
     const versions = `${this.#specVersion(key)} ${ingressVersion}`;
     if (this.#compared.get(key) === versions) return undefined;
     const gslb = await wholeGslb(client, cached, signal);

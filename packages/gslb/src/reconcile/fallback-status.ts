@@ -1,29 +1,30 @@
+/* While its reference cannot be read, a Gslb serves the hosts in its status. These functions correct that status. */
+
 import { canonicalName } from "../names/dns-name.ts";
-import type { Gslb, GslbStatus } from "../resources/gslb.ts";
+import type { ResolvedReference } from "../references/resolve-reference.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { isLegacy, isMigrated, isMigrationRequested } from "../resources/legacy-gslb.ts";
-import type { ResolvedGslb } from "./snapshot-builder.ts";
 
 /**
- * While its reference cannot be read, a Gslb serves the hosts in its status. This corrects that status for a Gslb that a
- * migration has just created, and for hosts that were removed from `spec.ingress`.
+ * Gives a Gslb that a migration has just created the status of its predecessor.
  *
- * @param legacy reads the legacy Gslb of the same name
+ * @param readLegacy reads the legacy Gslb of the same name
  */
-export function withFallbackStatus({ gslb, resolved }: ResolvedGslb, legacy: () => Gslb | undefined): Gslb {
-  const { outcome, target } = resolved;
-  if (outcome.kind !== "failed" || outcome.gone) return gslb;
-  if (gslb.status === undefined) {
-    const status = isLegacy(gslb) ? undefined : inheritedStatus(legacy());
-    return status === undefined ? gslb : { ...gslb, status };
-  }
-  if (target.by !== "embedded" || outcome.reason !== "KindUnreadable") return gslb;
-  const listed = new Set(gslb.spec?.ingress?.rules?.map(({ host = "" }) => canonicalName(host)));
-  const servers = gslb.status.servers?.filter(({ host = "" }) => listed.has(canonicalName(host))) ?? [];
-  return { ...gslb, status: { ...gslb.status, servers } };
+export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefined): Gslb {
+  const legacy = gslb.status === undefined && !isLegacy(gslb) ? readLegacy() : undefined;
+  if (legacy?.status === undefined || !isMigrationRequested(legacy) || isMigrated(legacy)) return gslb;
+  const { conditions: _conditions, ...status } = legacy.status;
+  return { ...gslb, status };
 }
 
-function inheritedStatus(legacy: Gslb | undefined): GslbStatus | undefined {
-  if (legacy?.status === undefined || !isMigrationRequested(legacy) || isMigrated(legacy)) return undefined;
-  const { conditions: _conditions, ...status } = legacy.status;
-  return status;
+/** Drops the hosts that were removed from `spec.ingress` while the generated Ingress is not cached. */
+export function withoutRemovedHosts(gslb: Gslb, { outcome, target }: ResolvedReference): Gslb {
+  const isIgnored =
+    target.by === "embedded" && outcome.kind === "failed" && outcome.reason === "KindUnreadable";
+  if (!isIgnored || gslb.status?.servers === undefined) return gslb;
+  const listed = new Set(gslb.spec?.ingress?.rules?.map(({ host = "" }) => canonicalName(host)));
+  listed.delete("");
+  const servers = gslb.status.servers.filter(({ host = "" }) => listed.has(canonicalName(host)));
+  // A new host may be a typo that the API server rejects, and a withdrawn host would not return after the correction.
+  return servers.length < listed.size ? gslb : { ...gslb, status: { ...gslb.status, servers } };
 }

@@ -25,7 +25,7 @@ import type { KeyTimers } from "../tasks/key-timers.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { areSameLists, finish, type Steps } from "../tasks/steps.ts";
 import type { DecodedObjects } from "./decoded-objects.ts";
-import { withFallbackStatus } from "./fallback-status.ts";
+import { withInheritedStatus, withoutRemovedHosts } from "./fallback-status.ts";
 import type { GslbControllerOptions } from "./gslb-controller-options.ts";
 import type { HostClaims } from "./host-claims.ts";
 import { HostReleases } from "./host-releases.ts";
@@ -209,11 +209,11 @@ export class GslbReconciler {
   /** Checks the budget before any host is claimed, tracked or planned. Yields only for a large Gslb. */
   *#resolve(stored: Gslb, cost?: ResolutionCost): Steps<AdmittedGslb> {
     const { cache } = this.#options;
+    const current = withInheritedStatus(stored, () => cache.legacyGslbs?.get(objectKey(stored.metadata)));
     const resolved = this.#parts.slices.isRunning
-      ? yield* resolveInSteps(stored, cache, cost)
-      : this.#resolveAtStartup(stored);
-    const legacy = (): Gslb | undefined => cache.legacyGslbs?.get(objectKey(stored.metadata));
-    const gslb = withFallbackStatus({ gslb: stored, resolved }, legacy);
+      ? yield* resolveInSteps(current, cache, cost)
+      : this.#resolveAtStartup(current);
+    const gslb = withoutRemovedHosts(current, resolved);
     const requested = { gslb, resolved };
     const isSliced = this.#parts.slicing.isSliced(serversOf(gslb, requested.resolved).length);
     if (isSliced) yield;

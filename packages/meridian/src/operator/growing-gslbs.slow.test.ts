@@ -228,6 +228,8 @@ test("a host that is removed from spec.ingress is withdrawn although the generat
   await createEmbedding(["a", "b"]);
   await patch(ingressType, { metadata: { annotations: dense } });
   assert.deepEqual([answer("b"), ignored()], [[address], ["Ingress app"]]);
+  await patch(gslbType, { spec: { ingress: { rules: rulesFor(["a", "B_typo"]) } } });
+  assert.deepEqual(answer("b"), [address]);
   await patch(gslbType, { spec: { ingress: { rules: rulesFor(["a"]) } } });
   assert.deepEqual(answer("b"), []);
   await assertFollowsHealth("a");
@@ -257,26 +259,33 @@ test("a host that is unhealthy while an EndpointSlice is ignored names the cause
   assert.match(message, /an EndpointSlice of Service demo\/app is ignored, because its namespace exceeds/);
 });
 
-test("a migration keeps the hosts of a legacy Gslb whose Ingress is ignored", async () => {
-  const { fleet, client, settle, patch, answer, gslb, assertFollowsHealth } = await open();
-  const definition = customResourceDefinitions.find(({ spec }) => spec.group === legacyGslbType.group)!;
-  await settle(client().apply(customResourceDefinitionType, definition, { fieldManager: "test" }));
-  await settle(
-    client().create<Gslb>(legacyGslbType, {
-      apiVersion: "k8gb.absa.oss/v1beta1",
-      kind: "Gslb",
-      metadata: { ...ref, annotations: exposed },
-      spec: { strategy, ingress: { rules: rulesFor(["a"]) } },
-    }),
-  );
-  await patch(ingressType, { metadata: { annotations: dense } });
-  const body = { metadata: { labels: { "k8gb.io/migration-requested": "true" } } };
-  await fleet.complete(client().patch(legacyGslbType, ref, { type: "merge", body }));
-  for (let step = 0; step < 300; step++) {
-    await fleet.pass(20);
-    assert.deepEqual(answer("a"), [address]);
-  }
-  assert.equal(findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason, "KindUnreadable");
-  await settle(client().delete(legacyGslbType, ref));
-  await assertFollowsHealth("a");
-});
+for (const reference of ["embedded", "selected"])
+  test(`a migration keeps the hosts of a legacy Gslb whose ${reference} Ingress is ignored`, async () => {
+    const { fleet, client, settle, patch, answer, gslb, assertFollowsHealth } = await open();
+    const definition = customResourceDefinitions.find(({ spec }) => spec.group === legacyGslbType.group)!;
+    await settle(client().apply(customResourceDefinitionType, definition, { fieldManager: "test" }));
+    const [rules, labels] = [rulesFor(["a"]), { app: "shop" }];
+    const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", matchLabels: labels };
+    if (reference === "selected") {
+      await settle(createIngress(client(), "app"));
+      await patch(ingressType, { metadata: { labels }, spec: { rules } });
+    }
+    await settle(
+      client().create<Gslb>(legacyGslbType, {
+        apiVersion: "k8gb.absa.oss/v1beta1",
+        kind: "Gslb",
+        metadata: { ...ref, annotations: exposed },
+        spec: { strategy, ...(reference === "selected" ? { resourceRef } : { ingress: { rules } }) },
+      }),
+    );
+    await patch(ingressType, { metadata: { annotations: dense } });
+    const body = { metadata: { labels: { "k8gb.io/migration-requested": "true" } } };
+    await fleet.complete(client().patch(legacyGslbType, ref, { type: "merge", body }));
+    for (let step = 0; step < 300; step++) {
+      await fleet.pass(20);
+      assert.deepEqual(answer("a"), [address]);
+    }
+    assert.equal(findCondition((await gslb()).status!.conditions, "ResolvedRefs")!.reason, "KindUnreadable");
+    await settle(client().delete(legacyGslbType, ref));
+    await assertFollowsHealth("a");
+  });
