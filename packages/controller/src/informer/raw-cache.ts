@@ -26,6 +26,8 @@ export interface RawCacheOptions<T> extends Omit<Decoding, "complete"> {
   readonly onIndexError: OnIndexError;
 }
 
+const unchanged: unique symbol = Symbol("unchanged");
+
 /** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
 export class RawCache<T extends ObjectLike> {
   readonly store: ObjectStore<T>;
@@ -91,7 +93,7 @@ export class RawCache<T extends ObjectLike> {
     const smaller = this.#keepResult(reading, key, () => {
       const whole = object.decodeOnce();
       const value = transformLarge.transform(whole);
-      return value === whole ? undefined : value;
+      return value === whole ? unchanged : value;
     });
     if (smaller !== undefined) this.release(object);
     return smaller ?? object;
@@ -128,11 +130,15 @@ export class RawCache<T extends ObjectLike> {
     return this.#complete(decoded === undefined ? format.decode(bytes, start, end) : { ...decoded }) as T;
   }
 
-  /** `undefined` if the transform has no result or fails. The object is then cached untransformed, which is better than omitting it. */
-  #keepResult(reading: ObjectReading, key: string, transform: () => T | undefined): RawObject<T> | undefined {
+  /** `undefined` if the transform changes nothing or fails. The object is then cached untransformed, which is better than omitting it. */
+  #keepResult(
+    reading: ObjectReading,
+    key: string,
+    transform: () => T | typeof unchanged,
+  ): RawObject<T> | undefined {
     try {
       const value = transform();
-      if (value === undefined) return undefined;
+      if (value === unchanged) return undefined;
       const { uid = "", resourceVersion = "" } = metadataOf(value);
       const same =
         objectKey(metadataOf(value)) === reading.key &&
