@@ -1,7 +1,16 @@
 import type { KubeClient } from "@meridian/controller";
 import type { ResourceType } from "@meridian/kube";
 import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
-import { backend, createGslb, createRecords, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
+import {
+  backend,
+  createBackend,
+  createGslb,
+  createRecords,
+  createRules,
+  loadOf,
+  pathTo,
+  repeated,
+} from "./load-steps.ts";
 import { create, hostOf, indexes, setReady, tenantNamespace, type TenantLoad } from "./tenant-loads.ts";
 
 /**
@@ -32,8 +41,7 @@ export function excessiveLoads(scale: number): readonly TenantLoad[] {
   });
   const costly = loadOf("Costly objects", {
     "a Service with many endpoints": async (client) => {
-      await create(client, types.service, service(backend.name));
-      await create(client, types.slice, slice(backend.name, true));
+      await createBackend(client);
       await repeated(20, (_, index) => createSlice(client, index, scale))(client);
     },
     "Gslbs for that Service": repeated(scale / 10, (client, index) => createGslb(client, `app-${index}`)),

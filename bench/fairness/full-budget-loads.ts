@@ -1,7 +1,7 @@
-import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
+import { gslb, ingress, types } from "../../test/simulation/fleet/application.ts";
 import type { KubeClient } from "@meridian/controller";
 import { benchZone } from "../gslb/fleet-addresses.ts";
-import { backend, createGslb, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
+import { backend, createBackend, createGslb, createRules, loadOf, pathTo, repeated } from "./load-steps.ts";
 import {
   create,
   hostOf,
@@ -103,11 +103,6 @@ function growingGslbs(scale: number): TenantLoad {
     })),
   ];
   return { name: "Served Gslbs that outgrow the caches", steps, followsPeers: false };
-}
-
-async function createBackend(client: KubeClient): Promise<void> {
-  await create(client, types.service, service(backend.name));
-  await create(client, types.slice, slice(backend.name, true));
 }
 
 function createEmbedding(

@@ -1,6 +1,6 @@
 import type { KubeClient } from "@meridian/controller";
 import { forEachParallel } from "@meridian/runtime";
-import { gslb, ingress, types } from "../../test/simulation/fleet/application.ts";
+import { gslb, ingress, service, slice, types } from "../../test/simulation/fleet/application.ts";
 import { benchZone } from "../gslb/fleet-addresses.ts";
 import { create, indexes, tenantNamespace, type TenantLoad, type TenantStep } from "./tenant-loads.ts";
 
@@ -57,6 +57,11 @@ export function createRecords(
     metadata: { name, labels: { "k8gb.io/dnstype": "local" } },
     spec: { endpoints: names.map((dnsName) => ({ dnsName, recordType, targets })) },
   });
+}
+
+export async function createBackend(client: KubeClient): Promise<void> {
+  await create(client, types.service, service(backend.name));
+  await create(client, types.slice, slice(backend.name, true));
 }
 
 export async function createGslb(

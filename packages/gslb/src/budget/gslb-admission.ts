@@ -15,6 +15,7 @@ import {
   servicesBytes,
   type AddressCounts,
 } from "../resources/record-cost.ts";
+import { statusHosts } from "../resources/status-hosts.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
@@ -81,15 +82,20 @@ export class GslbAdmission {
     const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
     const addressesMax = Math.max(includedAddresses, heldAddresses.length);
-    const addresses = this.#addressCounts.get(key) ?? exposedCounts(status);
-    const heldHosts = new Set(status?.servers?.map(hostOf));
+    const inStatus = exposedCounts(status);
+    const addresses = this.#addressCounts.get(key) ?? inStatus;
+    const heldHosts = statusHosts(status);
     const hosts = servers.map(hostOf);
     const held = servers.filter((_, at) => heldHosts.has(hosts[at]!));
     const newHosts = held.length === servers.length ? [] : hosts.filter((host) => !heldHosts.has(host));
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addresses);
     const isAllHeld = newHosts.length === 0 && addresses.all <= addressesMax;
-    const heldCounts = limitedCounts(addresses, status);
+    // `withAddresses` prefers the addresses in the status, so refused IPv6 addresses must not count.
+    const heldCounts =
+      addresses.all <= addressesMax
+        ? addresses
+        : { all: addressesMax, ipv6: Math.min(addresses.ipv6, inStatus.ipv6) };
     const current = isAllHeld ? all : estimate(held, heldCounts);
     const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
     const withLastServices = hasCostlierServices ? estimate(status!.servers!, heldCounts) : current;
@@ -217,13 +223,6 @@ function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
     [all, ipv6] = [Math.max(all, counts.all), Math.max(ipv6, counts.ipv6)];
   }
   return { all, ipv6 };
-}
-
-/** What `withAddresses` leaves. It prefers the addresses in the status, so refused IPv6 addresses must not count. */
-function limitedCounts(wanted: AddressCounts, status: GslbStatus | undefined): AddressCounts {
-  const held = exposedCounts(status);
-  if (wanted.all <= Math.max(includedAddresses, held.all)) return wanted;
-  return { all: Math.max(includedAddresses, held.all), ipv6: Math.min(wanted.ipv6, held.ipv6) };
 }
 
 /** Leaves only the given hosts, with `count` addresses each. */

@@ -3,6 +3,7 @@ import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { fairShare } from "../resources/fair-share.ts";
+import { statusHosts } from "../resources/status-hosts.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import type { RefusedHost } from "./host-plan.ts";
@@ -74,7 +75,7 @@ function* withinRecordLimit(
   { gslb }: GslbSnapshot,
   passesFilter: AddressTest,
 ): Steps<AdmittedHosts> {
-  const inStatus = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
+  const inStatus = statusHosts(gslb.status);
   const served = new Set(valid.filter(({ server }) => inStatus.has(canonicalName(server.host))));
   const servedCounts = Array.from(served, ({ exposed }) => countOf(exposed));
   const addressesMax = fairShare(servedCounts, localRecordsMax);

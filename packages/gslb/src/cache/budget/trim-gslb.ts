@@ -4,10 +4,11 @@ import { ownAnnotations } from "../../resources/gslb-annotations.ts";
 import type { EmbeddedIngress, Gslb } from "../../resources/gslb.ts";
 import { migratedLabel, migrationRequestedLabel } from "../../resources/legacy-gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
+import { statusHosts } from "../../resources/status-hosts.ts";
 import { newHostsMax, type TrimmedGslb } from "../../resources/trimmed-gslb.ts";
 import { jsonBytes } from "./cache-cost.ts";
 
-/** Most Gslbs are smaller, and are cached without a look at their parts. */
+/** A Gslb up to this size is cached whole. Most are, so they are not decoded for `trimGslb`. */
 export const untrimmedBytesMax: number = 4 * 1024;
 /** These parts are kept up to a size that grows with the served hosts, so that an ordinary large Gslb is not encoded again. */
 const keptBytesMax = {
@@ -22,17 +23,16 @@ const keptBytesMax = {
  * @returns the same object if no part is too large
  */
 export function trimGslb(gslb: Gslb): Gslb {
-  const servers = gslb.status?.servers ?? [];
+  const hostCount = gslb.status?.servers?.length ?? 0;
   const metadata = neededMetadata(gslb.metadata);
   const ingress = gslb.spec?.ingress;
   let trimmed: TrimmedGslb | undefined;
-  if (sizeOf(gslb.metadata) - sizeOf(metadata) > keptBytesMax.metadata(servers.length))
+  if (sizeOf(gslb.metadata) - sizeOf(metadata) > keptBytesMax.metadata(hostCount))
     trimmed = { ...gslb, metadata, trimmed: ["metadata"] };
-  if (ingress !== undefined && sizeOf(ingress) > keptBytesMax.ingress(servers.length)) {
-    const served = new Set(servers.map(({ host = "" }) => canonicalName(host)));
+  if (ingress !== undefined && sizeOf(ingress) > keptBytesMax.ingress(hostCount)) {
     trimmed = {
       ...(trimmed ?? gslb),
-      spec: { ...gslb.spec, ingress: onlyHosts(ingress, served) },
+      spec: { ...gslb.spec, ingress: onlyHosts(ingress, statusHosts(gslb.status)) },
       trimmed: [...(trimmed?.trimmed ?? []), "spec.ingress"],
     };
   }

@@ -2,6 +2,7 @@ import { objectKey, type Ingress } from "@meridian/kube";
 import { canonicalName } from "../../../names/dns-name.ts";
 import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
+import { statusHosts } from "../../../resources/status-hosts.ts";
 import { isTrimmed, newHostsMax } from "../../../resources/trimmed-gslb.ts";
 import type { Steps } from "../../../tasks/steps.ts";
 import type { RecordedReads } from "../../reference-source.ts";
@@ -19,14 +20,14 @@ export function* embeddedRouting(
   reads: RecordedReads,
 ): Steps<Routing> {
   if (stored !== undefined && isEmbeddedBy(stored, gslb)) return yield* ingressRouting(stored, gslb, reads);
+  const admitted = statusHosts(gslb.status);
   const hasOnlyHosts = isTrimmed(gslb, "spec.ingress");
-  if (stored === undefined && hasOnlyHosts && (gslb.status?.servers?.length ?? 0) > 0) {
+  if (stored === undefined && hasOnlyHosts && admitted.size > 0) {
     const message = `Ingress ${objectKey(gslb.metadata)} does not exist; until it is generated from spec.ingress again, the Gslb keeps its last hosts and Services`;
     return { is: "missing", why: { reason: "NotFound", message, gone: false } };
   }
   const desired = embeddedIngress(gslb);
   const { hosts: wanted } = yield* ingressRouting(desired, gslb, reads);
-  const admitted = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
   const kept = wanted.filter(({ host }) => admitted.has(canonicalName(host)));
   if (stored === undefined) return admitted.size === 0 ? { is: "pending" } : routed(kept);
 
@@ -38,7 +39,9 @@ export function* embeddedRouting(
     ...kept.map(({ host }) => ({ host, backends: [] })),
   ];
   if (hasEmbeddedSpec(stored, desired)) return { ...actual, hosts };
-  const limitText = hasOnlyHosts ? ` (of a large spec.ingress, only the first ${newHostsMax} new hosts)` : "";
+  const limitText = hasOnlyHosts
+    ? `; spec.ingress is large, so only its first ${newHostsMax} new hosts are read`
+    : "";
   const message = `Ingress ${objectKey(stored.metadata)} already exists and is not owned by this Gslb, so spec.ingress is not applied and only hosts listed in both are served${limitText}; reference the Ingress in spec.resourceRef, or delete or rename one of the two`;
   return { ...actual, hosts, problems: [{ reason: "NotOwned", message }, ...actual.problems] };
 }

@@ -1,0 +1,7 @@
+import { canonicalName } from "../names/dns-name.ts";
+import type { GslbStatus } from "./gslb.ts";
+
+/** The hosts that a status lists as served, in canonical form. */
+export function statusHosts(status: GslbStatus | undefined): ReadonlySet<string> {
+  return new Set(status?.servers?.map(({ host = "" }) => canonicalName(host)));
+}
