@@ -15,7 +15,7 @@ import {
   servicesBytes,
   type AddressCounts,
 } from "../resources/record-cost.ts";
-import { statusHosts } from "../resources/status-hosts.ts";
+import { statusHosts } from "../names/status-hosts.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";

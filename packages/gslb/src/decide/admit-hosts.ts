@@ -3,7 +3,7 @@ import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { fairShare } from "../resources/fair-share.ts";
-import { statusHosts } from "../resources/status-hosts.ts";
+import { statusHosts } from "../names/status-hosts.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import type { RefusedHost } from "./host-plan.ts";

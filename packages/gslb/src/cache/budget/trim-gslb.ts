@@ -4,7 +4,7 @@ import { ownAnnotations } from "../../resources/gslb-annotations.ts";
 import type { EmbeddedIngress, Gslb } from "../../resources/gslb.ts";
 import { migratedLabel, migrationRequestedLabel } from "../../resources/legacy-gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
-import { statusHosts } from "../../resources/status-hosts.ts";
+import { statusHosts } from "../../names/status-hosts.ts";
 import { newHostsMax, type TrimmedGslb } from "../../resources/trimmed-gslb.ts";
 import { jsonBytes } from "./cache-cost.ts";
 

@@ -2,7 +2,7 @@ import { objectKey, type Ingress } from "@meridian/kube";
 import { canonicalName } from "../../../names/dns-name.ts";
 import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../resources/embedded-ingress.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
-import { statusHosts } from "../../../resources/status-hosts.ts";
+import { statusHosts } from "../../../names/status-hosts.ts";
 import { isTrimmed, newHostsMax } from "../../../resources/trimmed-gslb.ts";
 import type { Steps } from "../../../tasks/steps.ts";
 import type { RecordedReads } from "../../reference-source.ts";

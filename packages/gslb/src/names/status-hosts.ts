@@ -1,5 +1,5 @@
-import { canonicalName } from "../names/dns-name.ts";
-import type { GslbStatus } from "./gslb.ts";
+import { canonicalName } from "./dns-name.ts";
+import type { GslbStatus } from "../resources/gslb.ts";
 
 /** The hosts that a status lists as served, in canonical form. */
 export function statusHosts(status: GslbStatus | undefined): ReadonlySet<string> {
