@@ -185,7 +185,7 @@ function* bySelector(
     // The labels may have moved to another object meanwhile.
     found = source.matching({ kind: objects, selector, namespace });
   }
-  // The search reads all ignored objects of the kind, so it is only for a Gslb that has hosts to keep.
+  // The search reads all ignored objects of the kind in the namespace, so it is only for a Gslb that has hosts to keep.
   const mayBeOmitted = found.length === 0 && (gslb.status?.servers?.length ?? 0) > 0;
   const omitted = mayBeOmitted ? source.omittedMatch?.({ kind: objects, selector, namespace }) : undefined;
   const key = found.length === 1 ? found[0] : omitted;

@@ -13,6 +13,7 @@ import {
   parseObjectKey,
   type KubeObject,
 } from "@meridian/kube";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
 import type { Selection } from "../../references/reference-source.ts";
 import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
@@ -38,6 +39,7 @@ import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
 import { FetchSchedule } from "./fetch-schedule.ts";
 import { mapLimitFor } from "./map-limit.ts";
+import { OmittedKeys } from "./omitted-keys.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { surelyMatches } from "./selector-keys.ts";
 import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
@@ -61,6 +63,8 @@ interface CacheBudgetEvents {
   charge: [bytes: number, wantedBytes: number];
 }
 
+type KindOfInformer = Pick<Informer["type"], "group" | "plural">;
+
 /** Implemented by `GslbsWithGrace`. */
 interface DeletedGslbs {
   readonly records: ReadonlyMap<string, GraceRecord>;
@@ -76,10 +80,8 @@ interface Tracked {
   };
   readonly demands: Map<string, CacheDemand>;
   readonly planned: PlannedHosts;
-  readonly omitted: Set<string>;
+  readonly omitted: OmittedKeys;
   readonly truncations: TruncationReports;
-  /** Omitted objects that have been admitted again. One from a list is readable only when that list ends. */
-  readonly returning: Set<string>;
   /** Whether an omitted object fits now, and waits for a fetch. */
   isIncomplete: boolean;
   /** Cancels the next fetch, if one is scheduled. */
@@ -106,8 +108,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
   /** The object to report for each namespace that overflows, or whose omitted objects have not returned yet. */
   #reported: ReadonlyMap<string, CacheDemand> = new Map();
-  /** Computed on demand, and again after each change. */
-  #servicesWithOmittedSlices: ReadonlySet<string> | undefined;
+  /** By namespace. Computed on demand, and again after each change there. */
+  readonly #servicesWithOmittedSlices = new Map<string, ReadonlySet<string>>();
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
@@ -154,7 +156,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   ignoredGslbs(): readonly { readonly key: string; readonly hasHosts: boolean }[] {
     const canonical = this.#gslbs.get(gslbType.group);
     return [...this.#gslbs.values()].flatMap((tracked) =>
-      missingKeys(tracked)
+      tracked.omitted
+        .missing()
         .filter((key) => tracked === canonical || canonical?.demands.has(key) !== true)
         .map((key) => ({ key, hasHosts: tracked.demands.get(key)?.served !== undefined })),
     );
@@ -265,9 +268,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       informer,
       demands: new Map(),
       planned: new PlannedHosts(this.#runtime.clock, (key) => this.#recount(tracked, key)),
-      omitted: new Set(),
+      omitted: new OmittedKeys((key) => informer.lister.has(key)),
       truncations: new TruncationReports(this.#runtime.log, this.#options.events),
-      returning: new Set(),
       isIncomplete: false,
       schedule: new FetchSchedule(),
     };
@@ -282,35 +284,35 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   /** Why an object that exists is not cached, or `undefined` if it is not omitted. */
-  omission({ group, plural }: Pick<Informer["type"], "group" | "plural">, key: string): string | undefined {
-    for (const { informer, omitted, returning } of this.#tracked.values()) {
-      if (informer.type.group !== group || informer.type.plural !== plural) continue;
-      if (omitted.has(key) || (returning.has(key) && !informer.lister.has(key)))
-        return this.#describe({ kind: informer.type.kind, key });
-    }
-    return undefined;
+  omission(type: KindOfInformer, key: string): string | undefined {
+    const tracked = this.#trackedKind(type);
+    if (tracked?.omitted.isMissing(key) !== true) return undefined;
+    return this.#describe({ kind: tracked.informer.type.kind, key });
   }
 
   /** An object that is not cached, and that a selector matches. See `surelyMatches`. */
   omittedMatch({ kind, selector, namespace = "" }: Selection): string | undefined {
-    if (!this.#reported.has(namespace)) return undefined;
+    const tracked = this.#trackedKind(kind);
     const matches = surelyMatches(namespace, kind.kind, selector);
-    for (const tracked of this.#tracked.values()) {
-      const { type } = tracked.informer;
-      if (type.group !== kind.group || type.plural !== kind.plural) continue;
-      return missingKeys(tracked).find((key) => matches(tracked.demands.get(key)?.selectedAs ?? []));
-    }
+    for (const key of tracked?.omitted.missingIn(namespace) ?? [])
+      if (matches(tracked!.demands.get(key)!.selectedAs ?? [])) return key;
     return undefined;
   }
 
   hasOmittedSlices(serviceKey: string): boolean {
-    if (!this.#reported.has(namespaceOf(serviceKey))) return false;
-    this.#servicesWithOmittedSlices ??= new Set(
-      [...this.#tracked.values()]
-        .filter(({ informer }) => informer.type.kind === endpointSliceType.kind)
-        .flatMap(({ omitted, demands }) => Array.from(omitted, (key) => demands.get(key)!.usedAs)),
+    const { omitted, demands } = this.#trackedKind(endpointSliceType)!;
+    const namespace = namespaceOf(serviceKey);
+    if (!omitted.hasAnyIn(namespace)) return false;
+    const collect = (): ReadonlySet<string> =>
+      new Set(Array.from(omitted.missingIn(namespace), (key) => demands.get(key)!.usedAs));
+    return getOrInsert(this.#servicesWithOmittedSlices, namespace, collect).has(serviceKey);
+  }
+
+  /** The newest informer of a kind. An older one is still stopping after a change of the served version. */
+  #trackedKind({ group, plural }: KindOfInformer): Tracked | undefined {
+    return [...this.#tracked.values()].findLast(
+      ({ informer: { type } }) => type.group === group && type.plural === plural,
     );
-    return this.#servicesWithOmittedSlices.has(serviceKey);
   }
 
   /**
@@ -325,7 +327,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       .map((tracked) => {
         const isMissing = (key: string): boolean =>
           this.#hasRoom(tracked, key) && !tracked.informer.lister.has(key);
-        const missing = missingKeys(tracked).filter(isMissing);
+        const missing = tracked.omitted.missing().filter(isMissing);
         return () => !missing.some(isMissing);
       });
     return () => checks.every((check) => check());
@@ -365,29 +367,32 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #admits(tracked: Tracked, stored: CacheDemand): boolean {
     const { key } = stored;
     const before = tracked.demands.get(key);
-    const cachedBytes = tracked.omitted.has(key) ? 0 : (before?.bytes ?? 0);
+    const wasOmitted = tracked.omitted.stateOf(key) === "omitted";
+    const cachedBytes = wasOmitted ? 0 : (before?.bytes ?? 0);
     const demand = this.#count(tracked, stored);
-    if (tracked.omitted.has(key) && !deepEqual(before?.selectedAs, demand.selectedAs))
+    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
+    if (wasOmitted && !deepEqual(before?.selectedAs, demand.selectedAs))
       this.emit("change", tracked.informer.type, key);
     if (!this.#fits(demand)) this.#omit(tracked, key);
     else {
-      if (tracked.omitted.delete(key)) tracked.returning.add(key);
+      if (wasOmitted) tracked.omitted.set(key, "returning");
       this.#grownBytes += demand.bytes - cachedBytes;
     }
     this.#onChange();
     const share = tracked.informer.hasSynced ? slackShare.later : slackShare.firstList;
     if (this.#isOutdated && this.#grownBytes > share * this.#options.limits.cacheBytes) this.#allocate();
-    return !tracked.omitted.has(key);
+    return tracked.omitted.stateOf(key) !== "omitted";
   }
 
   #onListed(tracked: Tracked, isDeleted: (key: string) => boolean): void {
     for (const key of [...tracked.demands.keys(), ...tracked.truncations.keys()])
       if (isDeleted(key)) this.#forget(tracked, key);
-    tracked.returning.clear();
+    for (const key of tracked.omitted.withState("returning")) tracked.omitted.delete(key);
     this.#afterList(tracked);
   }
 
   #afterList(tracked: Tracked): void {
+    this.#servicesWithOmittedSlices.clear();
     tracked.isIncomplete = false;
     tracked.cancelFetch?.();
     // An object may have got room after the list had passed it.
@@ -402,8 +407,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.demands.delete(key);
     tracked.planned.delete(key);
     this.#accounts.remove(demand);
-    const wasReturning = tracked.returning.delete(key);
-    if (tracked.omitted.delete(key) || wasReturning) this.emit("change", tracked.informer.type, key);
+    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
+    if (tracked.omitted.delete(key)) this.emit("change", tracked.informer.type, key);
     this.#onChange();
   }
 
@@ -413,16 +418,15 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #omit({ informer, omitted }: Tracked, key: string): void {
-    if (omitted.has(key)) return;
-    omitted.add(key);
-    this.#servicesWithOmittedSlices = undefined;
+    if (omitted.stateOf(key) === "omitted") return;
+    omitted.set(key, "omitted");
+    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
     informer.evict(key);
     this.emit("change", informer.type, key);
   }
 
   #onChange(): void {
     const { limits } = this.#options;
-    this.#servicesWithOmittedSlices = undefined;
     const bytes = chargedBytes(limits, this.#usedBytes);
     const wantedBytes = chargedBytes(limits, Math.min(limits.cacheBytes, this.#accounts.excessBytes));
     if (bytes !== this.#charge.bytes || wantedBytes !== this.#charge.wantedBytes) {
@@ -463,7 +467,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     );
     const recovering = new Set([...this.#reported.keys()].filter((namespace) => !reported.has(namespace)));
     for (const tracked of recovering.size > 0 ? this.#tracked.values() : [])
-      for (const key of missingKeys(tracked)) {
+      for (const key of tracked.omitted.missing()) {
         const namespace = namespaceOf(key);
         if (recovering.has(namespace) && reported.get(namespace)?.kind !== "Gslb")
           reported.set(namespace, tracked.demands.get(key)!);
@@ -480,7 +484,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
 
   #fetchIfRoom(tracked: Tracked): void {
     const { isIncomplete, omitted } = tracked;
-    if (!isIncomplete && [...omitted].some((key) => this.#hasRoom(tracked, key)))
+    if (!isIncomplete && [...omitted.withState("omitted")].some((key) => this.#hasRoom(tracked, key)))
       this.#scheduleFetch(tracked);
   }
 
@@ -496,7 +500,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const { clock } = this.#runtime;
     const { informer, omitted, schedule } = tracked;
     const isWanted = (key: string): boolean => this.#hasRoom(tracked, key);
-    const keys = schedule.start([...omitted].filter(isWanted), clock.monotonicMs());
+    const keys = schedule.start([...omitted.withState("omitted")].filter(isWanted), clock.monotonicMs());
     try {
       if (!(await informer.fetchOmitted({ isWanted, keys }))) return;
     } catch (error) {
@@ -507,7 +511,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         fields,
       );
     }
-    for (const key of tracked.returning) if (informer.lister.has(key)) tracked.returning.delete(key);
+    for (const key of omitted.withState("returning")) if (!omitted.isMissing(key)) omitted.delete(key);
     this.#afterList(tracked);
   }
 
@@ -537,13 +541,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 }
 
-/** The objects that exist but cannot be read from the informer. */
-function missingKeys({ informer, omitted, returning }: Tracked): readonly string[] {
-  return [...new Set([...omitted, ...returning])].filter((key) => !informer.lister.has(key));
-}
-
-/** The DNSEndpoints with static records among `missingKeys`. */
+/** The DNSEndpoints with static records that are not cached. */
 function missingStaticKeys(tracked: Tracked): readonly string[] {
   if (tracked.informer.type.kind !== dnsEndpointType.kind) return [];
-  return missingKeys(tracked).filter((key) => (tracked.demands.get(key)?.staticBytes ?? 0) > 0);
+  return tracked.omitted.missing().filter((key) => (tracked.demands.get(key)?.staticBytes ?? 0) > 0);
 }
