@@ -129,8 +129,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "KindUnreadable",
         "False",
-        "The operator cannot list a kind that it needs.",
-        "Check its RBAC permissions, and the [chart value](../references.md#kinds) that grants them.",
+        "The operator cannot list a kind that it needs, or ignores the object because of the cache budget. The last known hosts and addresses stay in use.",
+        "Check its RBAC permissions, and the [chart value](../references.md#kinds) that grants them, or free room in the [informer caches](../budget.md#informer-caches).",
       ],
       [
         "TooComplex",

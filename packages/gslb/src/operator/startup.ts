@@ -42,7 +42,7 @@ export async function startUp(
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   parts.fleetReporting.watchPermissions();
-  await parts.snapshot.open();
+  await parts.snapshot.open(parts.cache.budget);
   watchSerials(parts, config);
   await syncCaches(runtime, parts, options);
   await Promise.all([loadKeys(runtime, parts, config), loadFleetState(runtime, parts)]);

@@ -10,6 +10,7 @@ import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { findOutage } from "./api-outage.ts";
+import { withOmissions, withoutOmissions, type Omissions } from "./saved-omissions.ts";
 import { decodeSnapshot, fromPages, type Snapshot, type SnapshotOwner } from "./snapshot-file.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import type { StoredState } from "./stored-state.ts";
@@ -49,6 +50,7 @@ export class LocalSnapshot implements InformerObserver {
   /** The objects for informers that start later in the startup. */
   #caches: Snapshot["caches"] = {};
   #confirmedAt = 0;
+  #omissions: Omissions | undefined;
 
   constructor(runtime: Runtime, options: Options, tasks: TaskScope) {
     this.#runtime = runtime;
@@ -80,7 +82,8 @@ export class LocalSnapshot implements InformerObserver {
   }
 
   /** Checks the API server, and keeps checking until `startSaving`. Call it before any informer runs. */
-  async open(): Promise<void> {
+  async open(omissions?: Omissions): Promise<void> {
+    this.#omissions = omissions;
     const { client, config } = this.#options;
     const { snapshot: settings, podNamespace: namespace } = config;
     if (settings === undefined) return;
@@ -108,6 +111,7 @@ export class LocalSnapshot implements InformerObserver {
       owner: this.#owner,
       bytesMax: budget && Math.floor(budget.cacheBytes / copiesPerWrite),
       informers: this.#informers,
+      encode: (informer) => withOmissions(informer, this.#omissions),
     });
     this.#tasks.start("write the snapshot", (signal) => writer.run(signal));
   }
@@ -169,7 +173,9 @@ export class LocalSnapshot implements InformerObserver {
   #restore(informer: ObservedInformer): void {
     const pages = this.#caches[informer.id];
     if (pages === undefined || informer.status.hasSynced) return;
-    informer.restore(fromPages(pages));
+    informer.restore(
+      withoutOmissions(fromPages(pages), (saved) => this.#omissions?.restoreOmission(informer, saved)),
+    );
     this.#restored.add(informer);
   }
 

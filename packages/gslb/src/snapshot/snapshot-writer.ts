@@ -11,11 +11,13 @@ export interface SnapshotWriterOptions extends Pick<SnapshotConfig, "path"> {
   readonly bytesMax?: number | undefined;
   /** The running informers. */
   readonly informers: ReadonlySet<ObservedInformer>;
+  /** What is saved for an informer. Default: its objects. */
+  readonly encode?: (informer: ObservedInformer) => Iterable<Uint8Array>;
 }
 
 interface PackedCache {
-  /** The informer's number of lists and events when it was packed. */
-  readonly changes: number;
+  /** The result of `revisionOf` when it was packed. */
+  readonly revision: string;
   /** `undefined` if they did not fit. `bytes` is then a lower bound. */
   readonly pages: readonly Page[] | undefined;
   readonly bytes: number;
@@ -85,21 +87,21 @@ export class SnapshotWriter {
 
   /** Returns the previous result if it still holds. */
   async #pack(informer: ObservedInformer, bytesMax: number, slices: WorkSlices): Promise<PackedCache> {
-    const changes = informer.status.replaces + informer.status.events;
+    const revision = revisionOf(informer);
     const before = this.#packed.get(informer);
-    if (before?.changes === changes) {
+    if (before?.revision === revision) {
       if (before.bytes > bytesMax) return { ...before, pages: undefined };
       if (before.pages !== undefined) return before;
     }
     const pages: Page[] = [];
     let bytes = 0;
-    for (const page of toPages(informer.encoded())) {
+    for (const page of toPages(this.#options.encode?.(informer) ?? informer.encoded())) {
       bytes += page.length;
-      if (bytes > bytesMax) return { changes, bytes, pages: undefined };
+      if (bytes > bytesMax) return { revision, bytes, pages: undefined };
       pages.push(page);
       await slices.pause();
     }
-    return { changes, bytes, pages };
+    return { revision, bytes, pages };
   }
 
   async #write(confirmedAt: number): Promise<void> {
@@ -130,4 +132,9 @@ export class SnapshotWriter {
       await disk.remove(path.slice(1)).catch(() => {});
     }
   }
+}
+
+/** Changes with the cache. The cache budget drops and fetches objects without a list or an event. */
+function revisionOf({ status: { replaces, events, objects } }: ObservedInformer): string {
+  return [replaces, events, objects].join();
 }

@@ -4,8 +4,8 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
-import { drainConfigMap } from "@meridian/gslb";
-import { configMapType } from "@meridian/kube";
+import { drainConfigMap, gslbType } from "@meridian/gslb";
+import { configMapType, ingressType, serviceType } from "@meridian/kube";
 import type { HttpHandler } from "@meridian/runtime";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import { installCrds } from "../playground/cluster/install-crds.ts";
@@ -112,7 +112,9 @@ async function startFleet(annotations: Settings = {}) {
   logged.length = 0;
   /** Drops all packets between eu's replica and its API server. */
   const cut = () => simulation.partition("eu", "eu-api");
-  return { simulation, eu, us, pass, cut, logged };
+  const complete = (work: Promise<unknown>) =>
+    simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
+  return { simulation, eu, us, pass, cut, complete, logged };
 }
 
 const unavailable = { status: 503, headers: {}, body: new TextEncoder().encode("unavailable") };
@@ -293,4 +295,70 @@ test("a failing disk is logged once, affects no answer, and is written to again 
   await eu.restart();
   await pass(3_000);
   assert.equal(eu.answer(), targets.us);
+});
+
+const ref = { namespace: "demo", name: "app" };
+const smallCaches = { MERIDIAN_BUDGET_CACHE_MIB: "1" };
+
+/** Makes the Ingress of `app` too large for eu's caches. */
+async function startWithIgnoredIngress(resourceRef: object) {
+  const fleet = await startFleet();
+  const { eu, pass, complete } = fleet;
+  const patchIngress = (metadata: object) =>
+    complete(eu.client.patch(ingressType, ref, { type: "merge", body: { metadata } }));
+  await eu.restart(smallCaches);
+  await patchIngress({ labels: { app: "shop" } });
+  await complete(eu.client.patch(gslbType, ref, { type: "merge", body: { spec: { resourceRef } } }));
+  await pass(30_000);
+  await patchIngress({ annotations: { dense: ",".repeat(100_000) } });
+  await pass(30_000);
+  assert.match(await eu.page("/metrics"), /^meridian_budget_refused.*kind="Ingress"/m);
+  return fleet;
+}
+
+for (const [how, resourceRef] of Object.entries({
+  names: {},
+  selects: { name: null, matchLabels: { app: "shop" } },
+}))
+  for (const meanwhile of ["stays", "is deleted"])
+    test(`a Gslb keeps its addresses after a start from the snapshot if the Ingress that it ${how} is ignored and ${meanwhile}`, async () => {
+      const { simulation, eu, us, pass, cut, complete } = await startWithIgnoredIngress(resourceRef);
+      cut();
+      await eu.restart(smallCaches);
+      await pass(10_000);
+      assert.deepEqual([eu.answer(), us.answer()], [targets.eu, targets.eu]);
+
+      if (meanwhile === "is deleted") await complete(eu.client.delete(ingressType, ref));
+      simulation.heal();
+      await pass(70_000);
+      const expected = meanwhile === "stays" ? targets.eu : targets.us;
+      assert.deepEqual([eu.answer(), us.answer()], [expected, expected]);
+    });
+
+test("the snapshot has an object that was fetched again after it had been ignored", async () => {
+  const { eu, pass, cut, complete } = await startFleet();
+  const cachedIngresses = () =>
+    eu.balancer.operator.copies.find(({ type }) => type.kind === "Ingress")!.status.objects;
+  const metadata = { ...ref, name: "other", annotations: { dense: ",".repeat(40_000) } };
+  await eu.restart(smallCaches);
+  await complete(
+    eu.client.create(serviceType, {
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { ...metadata, annotations: { "meridian/dense": metadata.annotations.dense } },
+      spec: { type: "ExternalName", externalName: "example.org" },
+    }),
+  );
+  await complete(createIngress(eu.client, "other"));
+  await complete(
+    eu.client.patch(ingressType, { ...ref, name: "other" }, { type: "merge", body: { metadata } }),
+  );
+  await pass(30_000);
+  assert.equal(cachedIngresses(), 1);
+  await complete(eu.client.delete(serviceType, { ...ref, name: "other" }));
+  await pass(30_000);
+  cut();
+  await eu.restart(smallCaches);
+  await pass(10_000);
+  assert.equal(cachedIngresses(), 2);
 });

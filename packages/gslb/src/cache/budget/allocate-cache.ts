@@ -231,6 +231,11 @@ export function reportedDemand(cutoff: Cutoff): CacheDemand {
   return omitted.find(({ kind }) => kind === "Gslb") ?? firstOversized ?? firstOmitted;
 }
 
+/** Whether a served Gslb uses the object, or may use it. */
+export function mayBeUsed(demand: CacheDemand, { used }: Cutoff): boolean {
+  return tierOf(demand, { used }) <= tiers.maybeUsed;
+}
+
 export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
   const { firstOmitted, firstOmittedRank } = cutoff;
   return (rankOf(demand, cutoff) - firstOmittedRank || byKey(demand, firstOmitted)) < 0;

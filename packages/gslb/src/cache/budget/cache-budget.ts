@@ -28,6 +28,7 @@ import {
   cacheLimitBytes,
   chargedBytes,
   isBeforeCutoff,
+  mayBeUsed,
   neededLimits,
   reportedDemand,
   type CacheDemand,
@@ -62,6 +63,9 @@ interface CacheBudgetEvents {
   /** What the caches take of the total budget, or would take of a larger one, has changed. */
   charge: [bytes: number, wantedBytes: number];
 }
+
+/** What the snapshot keeps of an omitted object. */
+export type SavedOmission = Pick<CacheDemand, "key" | "usedAs" | "selectedAs">;
 
 type KindOfInformer = Pick<Informer["type"], "group" | "plural">;
 
@@ -306,6 +310,28 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const collect = (): ReadonlySet<string> =>
       new Set(Array.from(omitted.missingIn(namespace), (key) => demands.get(key)!.usedAs));
     return getOrInsert(this.#servicesWithOmittedSlices, namespace, collect).has(serviceKey);
+  }
+
+  /** The omitted objects that served Gslbs may refer to. After a start from the snapshot, they must not count as deleted. */
+  omissionsToSave(informer: object): readonly SavedOmission[] {
+    const tracked = this.#tracked.get(informer);
+    if (tracked === undefined || [gslbType.kind, dnsEndpointType.kind].includes(tracked.informer.type.kind))
+      return [];
+    return tracked.omitted.missing().flatMap((key) => {
+      const demand = tracked.demands.get(key)!;
+      const cutoff = this.#cutoffs.get(namespaceOf(key));
+      const { usedAs, selectedAs } = demand;
+      return cutoff === undefined || mayBeUsed(demand, cutoff) ? { key, usedAs, selectedAs } : [];
+    });
+  }
+
+  /** The object counts as omitted until the informer's first list. It takes no room, because what it displaced could not be fetched again. */
+  restoreOmission(informer: object, saved: SavedOmission): void {
+    const tracked = this.#tracked.get(informer);
+    if (tracked === undefined) return;
+    const { kind } = tracked.informer.type;
+    this.#count(tracked, { ...saved, kind, since: 0, bytes: 0, served: undefined });
+    tracked.omitted.set(saved.key, "returning");
   }
 
   /** The newest informer of a kind. An older one is still stopping after a change of the served version. */
