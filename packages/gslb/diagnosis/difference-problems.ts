@@ -7,6 +7,7 @@ import {
 } from "../src/decide/difference.ts";
 import { isSameTag } from "../src/names/geo-tag.ts";
 import { groupBy } from "../src/text/group-by.ts";
+import { overBudgetHint } from "../src/text/over-budget.ts";
 import { counted } from "../src/text/phrases.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { HostRow, Problem } from "./fleet-model.ts";
@@ -70,6 +71,32 @@ export function differenceProblems(
       difference,
     };
   });
+}
+
+/**
+ * A peer sees only that a cluster lacks a host, and advises creating the Gslb or sharing the peer key. The cluster's own
+ * state shows whether that has been done already.
+ */
+export function withCauseOfAbsence(problem: Problem, clusters: readonly ClusterFacts[]): Problem {
+  const { cause, geoTag } = problem.difference ?? {};
+  if (problem.severity !== "error" || (cause !== "NXDomain" && cause !== "GslbMissing")) return problem;
+  const cluster = clusters.find(({ name, state }) => name === geoTag && state === "reachable");
+  return cluster === undefined ? problem : { ...problem, remedy: absenceRemedy(problem, cluster) };
+}
+
+function absenceRemedy({ hosts = [], difference, remedy }: Problem, cluster: ClusterFacts): string {
+  const { name, published } = cluster;
+  const [ignored] = hosts.flatMap((host) => cluster.ignoredGslbOf(host) ?? []);
+  if (ignored !== undefined)
+    return `Resolve the OverBudget problem of ${name}, which has Gslb ${ignored} but ignores it.`;
+  if (overBudgetHint(published?.overBudget) !== undefined)
+    return `Resolve the OverBudget problem of ${name} first, because it can cause this. ${remedy}`;
+  const links = (published?.zones ?? [])
+    .flatMap(({ peers }) => peers)
+    .filter(({ geoTag }) => difference!.clusters.includes(geoTag));
+  return links.length > 0 && links.every(({ authentication }) => authentication === "authenticated")
+    ? `The clusters share the peer key, so ${name} answers once it has transferred its peers' hosts. If this lasts, check its log for failed zone transfers, or create the Gslb there.`
+    : remedy;
 }
 
 /** The geo tag conflicts that operators report, one per geo tag. @param known the problems that the contexts alone show */

@@ -6,9 +6,10 @@ import { removalsSince } from "../src/state/stored-history.ts";
 import { overBudgetHint } from "../src/text/over-budget.ts";
 import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
+import { hostRejectionsIn, rejectsFurtherHosts } from "../src/text/stored-messages.ts";
 import { ignoredGslbProblems, ignoredGslbText } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { differenceProblems } from "./difference-problems.ts";
+import { differenceProblems, withCauseOfAbsence } from "./difference-problems.ts";
 import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
 import { hostChain } from "./host-chain.ts";
@@ -73,7 +74,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     const answer = isStatic ? `${subject} has no Gslb` : unknown;
     return { ...common, answer, reason: reason + removal, problems: ignored, knownHosts };
   }
-  const differences = differenceProblems([row]);
+  const differences = differenceProblems([row]).map((problem) => withCauseOfAbsence(problem, facts));
   const faults = answers.flatMap(({ cluster }) =>
     gslbProblems(
       cluster,
@@ -126,12 +127,24 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     return `this name has static records in DNSEndpoint ${truncatedList(sources, gslbsMax)}`;
   const ignored = cluster.ignoredGslbOf(host);
   if (ignored !== undefined) return ignoredGslbText(ignored);
+  const accepted = cluster.gslbFaults.filter(({ type }) => type === "Accepted");
+  for (const { gslb, message } of accepted) {
+    const rejection = hostRejectionsIn(message).find((each) => canonicalName(each.host) === host);
+    if (rejection !== undefined) return `in Gslb ${gslb}, ${rejection.text}`;
+  }
   const peers = published?.zones.find(({ zone }) => zone === zoneOf(host, zones ?? []))?.peers ?? [];
   const hints = [
     overBudgetHint(published?.overBudget),
     oversizedPeerHint(peers.flatMap(({ geoTag, oversized }) => (oversized ? geoTag : []))),
   ].filter((hint) => hint !== undefined);
   const prefix = hints.length > 0 ? "this host is not served; " : "";
+  const rejecting = accepted.flatMap(({ gslb, reason, message }) =>
+    rejectsFurtherHosts(message) ? `${gslb} (${reason})` : [],
+  );
+  if (rejecting.length > 0)
+    hints.push(
+      `this host may be one of those that a Gslb rejects: ${truncatedList(rejecting.sort(), gslbsMax)}`,
+    );
   const gslbs = gslbsWithoutHosts();
   if (gslbs.length > 0)
     hints.push(`this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`);

@@ -13,7 +13,7 @@ import {
 } from "../src/text/stored-messages.ts";
 import { budgetProblems } from "./budget-problems.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
-import { differenceProblems, geoTagProblems } from "./difference-problems.ts";
+import { differenceProblems, geoTagProblems, withCauseOfAbsence } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
 import type { HostRow, Problem, RemovedHosts } from "./fleet-model.ts";
 import type { GslbFault } from "./local-hosts.ts";
@@ -124,7 +124,9 @@ export function fleetProblems(
 ): readonly Problem[] {
   const current = clusters.filter(({ state }) => state === "reachable");
   const own = clusters.flatMap(({ problems }) => problems);
-  const differences = differenceProblems(rows, current);
+  const differences = differenceProblems(rows, current).map((problem) =>
+    withCauseOfAbsence(problem, current),
+  );
   // The published state has the same differences as the conditions, and their causes as data.
   const faultsOf = ({ gslbFaults, published }: ClusterFacts): readonly GslbFault[] =>
     gslbFaults.filter(

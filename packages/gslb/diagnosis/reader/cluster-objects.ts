@@ -100,6 +100,14 @@ export class ClusterObjects {
     return this.gslbs.isListed || this.legacyGslbs.isListed || this.endpoints.isListed;
   }
 
+  /** Whether the Gslbs of both API groups and of all namespaces have been listed. */
+  get hasAllGslbs(): boolean {
+    return [this.gslbs, this.legacyGslbs].every(
+      ({ isListed, isMissing, denials }) =>
+        (isListed || isMissing) && !denials.some(({ verb }) => verb === "list"),
+    );
+  }
+
   /** The `namespace/name` of each Gslb, from either API group. */
   gslbKeys(): ReadonlySet<string> {
     return new Set([...this.gslbs.keys(), ...this.legacyGslbs.keys()]);

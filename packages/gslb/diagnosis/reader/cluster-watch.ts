@@ -138,6 +138,8 @@ export class ClusterWatch {
     return this.index.update(objects, {
       hasDecisions: this.parsedState !== "missing" || !isStateKnown,
       ignoredGslbs: new Set(this.published?.ignoredGslbs),
+      // k8gb serves such a DNSEndpoint until it is garbage collected.
+      skipsOrphans: this.published !== undefined && objects.hasAllGslbs,
     });
   }
 

@@ -16,6 +16,8 @@ interface OperatorFacts {
   readonly hasDecisions: boolean;
   /** The Gslbs that the operator does not cache, so that their status and DNSEndpoint are outdated. */
   readonly ignoredGslbs: ReadonlySet<string>;
+  /** Whether a DNSEndpoint whose Gslb was not found can be taken as a leftover, which the operator does not serve. */
+  readonly skipsOrphans: boolean;
 }
 
 /** One cluster's hosts, updated one Gslb or DNSEndpoint at a time. Keys are `namespace/name`. */
@@ -79,18 +81,21 @@ export class HostIndex {
   }
 
   /**
-   * Applies the changed objects, and the Gslbs that have entered or left `ignoredGslbs`. Applies all objects if `objects` or
-   * `hasDecisions` differs from the last call.
+   * Applies the changed objects, and the Gslbs that have entered or left `ignoredGslbs`. Applies all objects if another
+   * argument differs from the last call.
    *
    * @returns the hosts that may have changed
    */
-  update(objects: ClusterObjects, { hasDecisions, ignoredGslbs }: OperatorFacts): readonly string[] {
+  update(objects: ClusterObjects, facts: OperatorFacts): readonly string[] {
+    const { hasDecisions, ignoredGslbs, skipsOrphans } = facts;
     const ignoredBefore = this.#builtFrom?.ignoredGslbs ?? new Set();
     const changedKeys = new Set(objects.takeChangedKeys());
     for (const key of [...ignoredBefore, ...ignoredGslbs])
       if (ignoredBefore.has(key) !== ignoredGslbs.has(key)) changedKeys.add(key);
     const isIncremental =
-      this.#builtFrom?.objects === objects && this.#builtFrom.hasDecisions === hasDecisions;
+      this.#builtFrom?.objects === objects &&
+      this.#builtFrom.hasDecisions === hasDecisions &&
+      this.#builtFrom.skipsOrphans === skipsOrphans;
     const keys = isIncremental
       ? changedKeys
       : new Set([
@@ -101,7 +106,7 @@ export class HostIndex {
           ...objects.endpoints.keys(),
         ]);
     if (!isIncremental) this.#ignoredDecisions.clear();
-    this.#builtFrom = { objects, hasDecisions, ignoredGslbs };
+    this.#builtFrom = { objects, ...facts };
     return [...keys].flatMap((key) => {
       const endpoint = objects.endpoints.get(key);
       // After a rollback, nothing answers for a deleted Gslb.
@@ -112,7 +117,10 @@ export class HostIndex {
       this.#ignoredDecisions.delete(key);
       try {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignoredDecisions.add(key);
-        const found = ignoredGslbs.has(key) ? noHosts : localHosts(objects.gslb(key), served, hasDecisions);
+        const gslb = objects.gslb(key);
+        const isOrphan = gslb === undefined && served !== undefined && isGslbReference(controllerOf(served));
+        const isUnserved = ignoredGslbs.has(key) || (skipsOrphans && isOrphan);
+        const found = isUnserved ? noHosts : localHosts(gslb, served, hasDecisions);
         const names = staticNames(served);
         return [...this.#set(key, found), ...this.#setStatic(key, names)];
       } catch (error) {

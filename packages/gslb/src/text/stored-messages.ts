@@ -31,13 +31,27 @@ export function hostsIn(message: string, hosts: readonly string[]): readonly str
   return named.length === 0 || words.has("more") ? hosts : named;
 }
 
+const hostRejection = /(?:^|; )host (\S+) is (?:invalid|not in a delegated zone|already used|skipped)/g;
+
 /** The hosts that an `Accepted` message names as rejected. None if it starts with a problem of the whole Gslb. */
 export function rejectedHostsIn(message: string): readonly string[] {
   if (!message.startsWith("host ")) return [];
-  const matches = message.matchAll(
-    /(?:^|; )host (\S+) is (?:invalid|not in a delegated zone|already used|skipped)/g,
-  );
-  return Array.from(matches, ([, host = ""]) => host);
+  return Array.from(message.matchAll(hostRejection), ([, host = ""]) => host);
+}
+
+/** The part of an `Accepted` message about each rejected host. The last one may be truncated. */
+export function hostRejectionsIn(
+  message: string,
+): readonly { readonly host: string; readonly text: string }[] {
+  return [...message.matchAll(hostRejection)].map(({ 1: host = "", index }, at, all) => ({
+    host,
+    text: message.slice(index, all[at + 1]?.index).replace(/^; /, ""),
+  }));
+}
+
+/** Whether an `Accepted` message rejects hosts, and had no room to name them all. */
+export function rejectsFurtherHosts(message: string): boolean {
+  return message.endsWith("...") && hostRejectionsIn(message).length > 0;
 }
 
 /** The first difference in an `AnswersAgree` message, and its remedy as a sentence. */

@@ -255,6 +255,10 @@ test("a host that no reachable cluster knows is reported with the known hosts", 
     "host x.example not found in any cluster; known hosts: a.example, b.example",
   );
   assert.equal(unknownText([knowing([])]), "host x.example not found in any cluster; no Gslb has a host yet");
+  assert.equal(
+    unknownText([knowing([..."abcdefghijk"])]),
+    'host x.example not found in any cluster; known hosts: a, b, c, d, e, f, g, h, i, j and others, which "meridian hosts" lists',
+  );
 });
 
 test("traffic annotations are shown with their effect", () => {

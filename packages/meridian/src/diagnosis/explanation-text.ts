@@ -23,10 +23,14 @@ export function explanationText(
   return [...errors, answer, ...(reason === "" ? [] : [reason]), ...warnings, ...blocks.flat()];
 }
 
+const shownHostsMax = 10;
+
 /** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows the host. */
 export function unknownHostText({ host, knownHosts }: HostReport): string | undefined {
   if (knownHosts === undefined) return undefined;
-  const list = knownHosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${knownHosts.join(", ")}`;
+  const rest = knownHosts.length > shownHostsMax ? ' and others, which "meridian hosts" lists' : "";
+  const shown = knownHosts.slice(0, shownHostsMax).join(", ") + rest;
+  const list = knownHosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${shown}`;
   return `host ${host} not found in any cluster; ${list}`;
 }
 

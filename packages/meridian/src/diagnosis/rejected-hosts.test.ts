@@ -54,3 +54,46 @@ test("the explanation of a host that an older DNSEndpoint hides claims no addres
   assert.equal(answer, `app.${zone} is not answered from its Gslb`);
   assert.match(reason, /older DNSEndpoint demo\/static/);
 });
+
+const openAlone = () => DrainTestFleet.open({ eu: "keyless" }, {}, { eu: { EDGE_DNS_SERVERS: "10.0.0.9" } });
+
+async function explain(fleet: DrainTestFleet, host: string) {
+  const sources = [...fleet.clusters].map(([name, { client }]) => ({ name, client }));
+  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
+  return fleet.complete(view.host(`${host}.${zone}`));
+}
+
+test("a rejected host is explained by its Gslb's condition, even if that has no room to name it", async () => {
+  const fleet = await openAlone();
+  const { client } = fleet.clusters.get("eu")!;
+  const defaultBackend = { service: { name: "main", port: { number: 80 } } };
+  const labels = ["main", ...Array.from({ length: 20 }, (_, index) => `localtargets-${10 + index}`)];
+  const body = { spec: { defaultBackend, rules: labels.map((label) => ({ host: `${label}.${zone}` })) } };
+  await fleet.complete(
+    client.patch(ingressType, { namespace: "demo", name: "main" }, { type: "merge", body }),
+  );
+  await fleet.pass(20_000);
+  assert.match(
+    (await explain(fleet, "localtargets-11")).reason,
+    /^in Gslb demo\/main, host localtargets-11\S+ is invalid: (?!.*localtargets-12)/,
+  );
+  assert.equal(
+    (await explain(fleet, "localtargets-29")).reason,
+    "this host may be one of those that a Gslb rejects: demo/main (HostInvalid)",
+  );
+});
+
+test("the DNSEndpoint of a deleted Gslb does not count as an answer", async () => {
+  const fleet = await openAlone();
+  const { client } = fleet.clusters.get("eu")!;
+  const ref = { namespace: "demo", name: "app" };
+  const body = { metadata: { finalizers: ["example.com/keep"] } };
+  await fleet.complete(client.patch(dnsEndpointType, ref, { type: "merge", body }));
+  await fleet.complete(client.delete(gslbType, ref));
+  await fleet.pass(20_000);
+  await fleet.complete(client.get(dnsEndpointType, ref));
+  assert.deepEqual(
+    [fleet.answer("eu", "app"), (await explain(fleet, "app")).answer],
+    ["", `app.${zone} is no longer served`],
+  );
+});

@@ -185,6 +185,14 @@ for (const kind of ["keyed", "keyless"] as const)
     assert.equal(problems[0]!.reason, "GslbIgnored");
     assert.match(problems[0]!.message, /^in eu, Gslb demo\/main lists this host, but is ignored/);
     assert.match(problems[0]!.remedy, /^Delete or shrink objects in that namespace/);
+    const differences = [...problems, ...view.fleet().problems].filter(
+      ({ reason }) => reason === "AnswersDiffer",
+    );
+    const remedy = "Resolve the OverBudget problem of eu, which has Gslb demo/main but ignores it.";
+    assert.deepEqual(
+      differences.map((each) => each.remedy),
+      kind === "keyed" ? [] : [remedy, remedy],
+    );
   });
 
 test("the newest objects of a namespace that overflows the caches are ignored, and the same ones after a restart", async () => {
