@@ -1,4 +1,10 @@
-import { type EndpointSlice, type KubeObject, type LabelSelector, type Service } from "@meridian/kube";
+import {
+  objectKey,
+  type EndpointSlice,
+  type KubeObject,
+  type LabelSelector,
+  type Service,
+} from "@meridian/kube";
 import { readyNodes } from "../decide/health/health.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
@@ -69,6 +75,8 @@ export interface Selection<T extends KubeObject = KubeObject> {
 
 /** These objects stay decoded until the reference is resolved. */
 const annotatedMax = 10;
+/** A quarter of the limit for one step. */
+const namedCostMin = 50_000;
 
 /**
  * Reads from a source and records every lookup, whether or not it found anything. Only a change to a recorded
@@ -236,14 +244,18 @@ export class RecordedReads {
 
   /** Nodes are free, because no tenant controls their number. */
   #spendOnObject(object: KubeObject | undefined): void {
-    if (this.cost.isCounting && object?.kind !== "Node")
-      this.cost.spend(
-        decodingCost(object),
-        object === undefined
-          ? "references to missing objects"
-          : `fields in the ${object.kind} objects that it uses`,
-      );
+    if (!this.cost.isCounting || object?.kind === "Node") return;
+    const cost = decodingCost(object);
+    this.cost.spend(cost, causeOf(object, cost));
   }
+}
+
+/** Completes "has too many". A large object is named, and small ones count together. */
+function causeOf(object: KubeObject | undefined, cost: number): string {
+  if (object === undefined) return "references to missing objects";
+  return cost > namedCostMin
+    ? `fields in ${object.kind} ${objectKey(object.metadata)}, which it uses`
+    : `fields in the ${object.kind} objects that it uses`;
 }
 
 function portCount(slices: readonly SliceSummary[]): number {

@@ -105,6 +105,13 @@ const excessive: Record<string, readonly [RegExp, () => readonly KubeObject[]]> 
       }),
     ],
   ],
+  "a Service with very many ports": [
+    /too many fields in Service demo\/s, which it uses/,
+    () => [
+      ingress([{ host: "a.x", http: { paths: [path("s")] } }]),
+      object("v1", "Service", { name: "s", spec: { ports: ports(20_000) } }),
+    ],
+  ],
   "a long port name": [
     /a name with over 1,000 characters/,
     () => [
