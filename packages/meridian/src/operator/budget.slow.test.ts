@@ -10,7 +10,7 @@ import {
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
-import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
 const ref = (name: string) => ({ namespace: "demo", name });
@@ -19,23 +19,11 @@ const times = <T>(length: number, item: (index: number) => T): T[] =>
 
 /** One cluster that serves `app`, with room for about 70 hosts. */
 async function open(budget: Record<string, string> = {}) {
-  const fleet = new SimulatedFleet({ seed: 1 });
-  const settings = {
-    CLUSTER_GEO_TAG: "eu",
-    DNS_ZONES: `example.com:${zone}:30`,
-    EDGE_DNS_SERVERS: "10.0.0.9",
-    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+  const { fleet, cluster, settle, answer } = await openSingleCluster({
     MERIDIAN_BUDGET_MIB: "2",
     MERIDIAN_BUDGET_NAMESPACE_MIB: "1",
     ...budget,
-  };
-  fleet.add("eu", "10.0.0.1", { settings });
-  await fleet.start("eu");
-  const cluster = () => fleet.clusters.get("eu")!;
-  const settle = async (work: Promise<unknown>) => {
-    await fleet.complete(work);
-    await fleet.pass(15_000);
-  };
+  });
   const createApp = async (name: string) => {
     await createBackend(cluster().client, name);
     await createIngress(cluster().client, name, { targets: ["192.0.2.1"] });
@@ -49,11 +37,7 @@ async function open(budget: Record<string, string> = {}) {
     createApp,
     view: () =>
       fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: cluster().client }])),
-    answer: (label: string) =>
-      cluster()
-        .authority.zone(zone)!
-        .recordSetsOf(`${label}.${zone}`)
-        .flatMap(({ data }) => data),
+    answer,
     accepted: async (name: string) =>
       findCondition(
         (await fleet.complete(cluster().client.get<Gslb>(gslbType, ref(name)))).status!.conditions,

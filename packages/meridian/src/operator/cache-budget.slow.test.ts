@@ -19,7 +19,7 @@ import {
 } from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
 import { DrainTestFleet } from "../testdata/drain-fleet.ts";
-import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
 const served = ["192.0.2.1"];
@@ -29,23 +29,10 @@ const manyNames = Array.from({ length: 80 }, (_, index) => `new${index}`);
 
 /** One cluster that serves `app` from the namespace `demo`, with room in its caches for five padded objects. */
 async function open(budget = {}) {
-  const fleet = new SimulatedFleet({ seed: 1 });
-  const settings = {
-    CLUSTER_GEO_TAG: "eu",
-    DNS_ZONES: `example.com:${zone}:30`,
-    EDGE_DNS_SERVERS: "10.0.0.9",
-    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+  const { fleet, cluster, client, settle, answer } = await openSingleCluster({
     MERIDIAN_BUDGET_CACHE_MIB: "1",
     ...budget,
-  };
-  fleet.add("eu", "10.0.0.1", { settings });
-  await fleet.start("eu");
-  const cluster = () => fleet.clusters.get("eu")!;
-  const client = () => cluster().client;
-  const settle = async (work: Promise<unknown>, ms = 15_000) => {
-    await fleet.complete(work);
-    await fleet.pass(ms);
-  };
+  });
   const createApp = async (name: string) => {
     await createBackend(client(), name);
     await createIngress(client(), name, { targets: served });
@@ -55,11 +42,6 @@ async function open(budget = {}) {
   await settle(
     client().create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } }),
   );
-  const answer = (label: string) =>
-    cluster()
-      .authority.zone(zone)!
-      .recordSetsOf(`${label}.${zone}`)
-      .flatMap(({ data }) => data);
   const summary = async () => {
     const reading = readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]);
     return (await fleet.complete(reading)).fleet();

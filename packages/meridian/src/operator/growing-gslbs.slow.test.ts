@@ -10,7 +10,7 @@ import {
   type ResourceType,
 } from "@meridian/kube";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
-import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
 const ref = { namespace: "demo", name: "app" };
@@ -29,27 +29,9 @@ function rulesFor(labels: readonly string[], pathCount = 1) {
 
 /** One cluster with 1 MiB for its informer caches, and the Service `app`. */
 async function open() {
-  const fleet = new SimulatedFleet({ seed: 1 });
-  const settings = {
-    CLUSTER_GEO_TAG: "eu",
-    DNS_ZONES: `example.com:${zone}:30`,
-    EDGE_DNS_SERVERS: "10.0.0.9",
-    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
+  const { fleet, cluster, client, settle, answer } = await openSingleCluster({
     MERIDIAN_BUDGET_CACHE_MIB: "1",
-  };
-  fleet.add("eu", "10.0.0.1", { settings });
-  await fleet.start("eu");
-  const cluster = () => fleet.clusters.get("eu")!;
-  const client = () => cluster().client;
-  const settle = async (work: Promise<unknown>) => {
-    await fleet.complete(work);
-    await fleet.pass(15_000);
-  };
-  const answer = (label: string) =>
-    cluster()
-      .authority.zone(zone)!
-      .recordSetsOf(`${label}.${zone}`)
-      .flatMap(({ data }) => data);
+  });
   const gslb = () => fleet.complete(client().get<Gslb>(gslbType, ref));
   await settle(createBackend(client(), "app"));
   return {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
 import { ingressType, type KubeObject, type ResourceType } from "@meridian/kube";
 import { createBackend } from "../testdata/demo-objects.ts";
-import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
+import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
 const ref = { namespace: "demo", name: "app" };
@@ -18,17 +18,7 @@ function embedding(labels: readonly string[]) {
 
 /** One cluster under a memory limit, with a Gslb that embeds an Ingress for `a` and `b`. */
 async function open() {
-  const fleet = new SimulatedFleet({ seed: 1 });
-  const settings = {
-    CLUSTER_GEO_TAG: "eu",
-    DNS_ZONES: `example.com:${zone}:30`,
-    EDGE_DNS_SERVERS: "10.0.0.9",
-    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
-    MERIDIAN_BUDGET_CACHE_MIB: "100",
-  };
-  fleet.add("eu", "10.0.0.1", { settings });
-  await fleet.start("eu");
-  const cluster = () => fleet.clusters.get("eu")!;
+  const { fleet, cluster } = await openSingleCluster({ MERIDIAN_BUDGET_CACHE_MIB: "100" });
   await fleet.complete(createBackend(cluster().client, "app"));
   await fleet.complete(
     cluster().client.create<KubeObject & { spec: object }>(gslbType, {
