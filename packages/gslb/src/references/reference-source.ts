@@ -1,17 +1,11 @@
-import {
-  objectKey,
-  type EndpointSlice,
-  type KubeObject,
-  type LabelSelector,
-  type Service,
-} from "@meridian/kube";
+import { type EndpointSlice, type KubeObject, type LabelSelector, type Service } from "@meridian/kube";
 import { readyNodes } from "../decide/health/health.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
 import { kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { shortText } from "../text/short-text.ts";
 import { wideTextHash } from "../text/text-hash.ts";
-import { decodingCost, itemCost, ResolutionCost } from "./resolution-cost.ts";
+import { itemCost, ResolutionCost } from "./resolution-cost.ts";
 import type { SliceSummary } from "./service-ports.ts";
 
 /** The state of a kind's informer cache. Its contents are reliable only when it is `complete`. */
@@ -75,8 +69,6 @@ export interface Selection<T extends KubeObject = KubeObject> {
 
 /** These objects stay decoded until the reference is resolved. */
 const annotatedMax = 10;
-/** A quarter of the limit for one step. */
-const namedCostMin = 50_000;
 
 /**
  * Reads from a source and records every lookup, whether or not it found anything. Only a change to a recorded
@@ -244,18 +236,8 @@ export class RecordedReads {
 
   /** Nodes are free, because no tenant controls their number. */
   #spendOnObject(object: KubeObject | undefined): void {
-    if (!this.cost.isCounting || object?.kind === "Node") return;
-    const cost = decodingCost(object);
-    this.cost.spend(cost, causeOf(object, cost));
+    if (object?.kind !== "Node") this.cost.spendOnObject(object);
   }
-}
-
-/** Completes "has too many". A large object is named, and small ones count together. */
-function causeOf(object: KubeObject | undefined, cost: number): string {
-  if (object === undefined) return "references to missing objects";
-  return cost > namedCostMin
-    ? `fields in ${object.kind} ${objectKey(object.metadata)}, which it uses`
-    : `fields in the ${object.kind} objects that it uses`;
 }
 
 function portCount(slices: readonly SliceSummary[]): number {

@@ -368,3 +368,20 @@ test("dependencies on long names are short and distinct", () => {
   assert.ok(reads.objects.size > 100);
   for (const dependency of reads.objects) assert.ok(dependency.length < 100, dependency);
 });
+
+test("Gslbs that share a Gateway with one server per host are resolved without slices, and at the same cost", () => {
+  const servers = hosts(1_500).map((host, index) => ({
+    port: { number: 443, name: `https-${index}`, protocol: "HTTPS" },
+    tls: { mode: "SIMPLE", credentialName: `certificate-${index}` },
+    hosts: [host],
+  }));
+  const objects = [
+    virtualService({ hosts: ["H700.x"], gateways: ["edge"], ...toHosts("s") }),
+    object(`${istio}/v1`, "Gateway", { name: "edge", spec: { servers } }),
+    service("s"),
+  ];
+  const [first, second] = [resolve(objects), resolve(objects)];
+  assert.deepEqual([first.reads.cost.isHigh, second.reads.cost.isHigh, second.pauses], [true, false, 0]);
+  assert.deepEqual([second.reads.cost.total, second.outcome], [first.reads.cost.total, first.outcome]);
+  assert.ok(second.outcome.kind === "resolved" && second.outcome.problems === undefined);
+});

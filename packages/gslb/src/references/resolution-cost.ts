@@ -1,3 +1,4 @@
+import { objectKey, type KubeObject } from "@meridian/kube";
 import { unslicedHostsMax, type Steps } from "../tasks/steps.ts";
 import { counted } from "../text/phrases.ts";
 import { shortText } from "../text/short-text.ts";
@@ -20,6 +21,12 @@ const nameLengthMax = 1_000;
 /** No Gslb serves more. Very short hosts cost few operations, but each takes memory before the budget is checked. */
 const hostsMax = 50_000;
 
+/** Searching an object that is decoded already takes at most this share of the time for decoding it. */
+const searchShare = 1 / 16;
+/** The costs of large objects, for as long as they stay decoded. Thousands of Gslbs can share one, such as a Gateway. */
+const largeObjectCosts = new WeakMap<object, number>();
+const largeObjectCostMin = 1_000;
+
 export const hostsAndBackends = "combinations of hosts, rules and backends";
 
 /** The message completes a sentence whose subject is the referenced object. */
@@ -29,12 +36,14 @@ export class TooComplexError extends Error {}
 export class ResolutionCost {
   readonly #byCause = new Map<string, number>();
   #total = 0;
+  /** The part of the total that another reference has done. It differs between replicas, so it affects only `isHigh`. */
+  #reused = 0;
   #stepStart: number | undefined;
   #hasManyHosts = false;
 
   /** Whether the work takes too long to be done at once, however few hosts there are. */
   get isHigh(): boolean {
-    return this.#total > unslicedCostMax;
+    return this.#total - this.#reused > unslicedCostMax;
   }
 
   get total(): number {
@@ -57,6 +66,26 @@ export class ResolutionCost {
     if (this.#total <= totalCostMax) return;
     const [largest] = [...this.#byCause].reduce((a, b) => (b[1] > a[1] ? b : a));
     throw overLimit(largest, totalCostMax, "in total");
+  }
+
+  /**
+   * Counts the decoding of an object, or the lookup of a missing one.
+   *
+   * @throws TooComplexError
+   */
+  spendOnObject(object: KubeObject | undefined): void {
+    if (!this.isCounting) return;
+    if (object === undefined) return this.spend(decodingCost(object), "references to missing objects");
+    const known = largeObjectCosts.get(object);
+    const cost = known ?? decodingCost(object);
+    if (known !== undefined) this.#reused += (1 - searchShare) * cost;
+    else if (cost >= largeObjectCostMin) largeObjectCosts.set(object, cost);
+    this.spend(
+      cost,
+      cost > stepCostMax / 4
+        ? `fields in ${object.kind} ${objectKey(object.metadata)}, which it uses`
+        : `fields in the ${object.kind} objects that it uses`,
+    );
   }
 
   /** @throws TooComplexError for a name that no object can have, because every Gslb would keep a copy of it */
@@ -89,7 +118,7 @@ export class ResolutionCost {
   /** Returns the result of `work`, or that of `otherwise` if it exceeds the limit for one step. */
   inOneStep<T>(work: () => T, otherwise: (error: TooComplexError) => T): T {
     // A reference that has exceeded the total limit must still follow its addresses.
-    const total = this.#total;
+    const [total, reused] = [this.#total, this.#reused];
     this.#total = 0;
     try {
       return this.#counted(work);
@@ -97,7 +126,7 @@ export class ResolutionCost {
       if (error instanceof TooComplexError) return otherwise(error);
       throw error;
     } finally {
-      this.#total = total;
+      [this.#total, this.#reused] = [total, reused];
     }
   }
 

@@ -14,6 +14,7 @@ import {
   serverState,
 } from "./istio-gateways.ts";
 import { IstioRoutes, type FindDelegate, type Traffic } from "./istio-routes.ts";
+import { ServerHosts, type ServerHost } from "./server-hosts.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
 import {
   absenceOf,
@@ -52,7 +53,10 @@ export const virtualServiceKind: ReferenceKind = {
 
 /** A Gateway that a VirtualService is bound to. */
 interface Binding extends Pick<Traffic, "gateway" | "workload"> {
-  readonly hosts: readonly { readonly server: IstioServer; readonly name: string }[];
+  /** Absent if the VirtualService is not exported to the Gateway. */
+  readonly hosts: ServerHosts | undefined;
+  /** Whether the VirtualService's namespace may use an entry of `hosts`. */
+  readonly allows: (host: ServerHost) => boolean;
   readonly frontendOf: (server: IstioServer) => Frontend;
 }
 
@@ -63,7 +67,8 @@ const anyServer: IstioServer = { hosts: ["*"] };
 const meshBinding: Binding = {
   gateway: meshGateway,
   workload: { label: () => undefined },
-  hosts: [{ server: anyServer, name: "*" }],
+  hosts: ServerHosts.of([anyServer]),
+  allows: () => true,
   frontendOf: () => ({}),
 };
 
@@ -126,9 +131,11 @@ function bindingOf(
   reads.cost.spend(virtualService.spec?.exportTo?.length ?? 0, "entries in spec.exportTo");
   const isExported = only === undefined || isExportedTo(virtualService, only.metadata.namespace ?? "");
   const { namespace } = virtualService.metadata;
+  const [gatewayNamespace] = gateway.split("/");
   return {
     gateway,
-    hosts: isExported ? serverHosts(gateway, servers.length > 0 ? servers : [anyServer], namespace) : [],
+    hosts: isExported ? ServerHosts.of(servers.length > 0 ? servers : [anyServer]) : undefined,
+    allows: ({ from }) => from === "*" || (from === "." ? gatewayNamespace : from) === namespace,
     workload: {
       namespace: only?.metadata.namespace,
       label: (name) => only?.spec?.selector?.[name] ?? selector?.[name],
@@ -138,22 +145,6 @@ function bindingOf(
   };
 }
 
-/** The host names on a Gateway's servers that a namespace may use. */
-function serverHosts(
-  gateway: string,
-  servers: readonly IstioServer[],
-  namespace: string | undefined,
-): Binding["hosts"] {
-  const [gatewayNamespace] = gateway.split("/");
-  return servers.flatMap((server) =>
-    (server.hosts ?? []).flatMap((entry) => {
-      const [from = "", name = ""] = entry.includes("/") ? entry.split("/") : ["*", entry];
-      const isSelected = from === "*" || (from === "." ? gatewayNamespace : from) === namespace;
-      return isSelected ? { server, name } : [];
-    }),
-  );
-}
-
 /** The servers that accept a host. If a wildcard matches a specific name, the specific name is used. */
 function* trafficOf(
   host: string,
@@ -161,10 +152,11 @@ function* trafficOf(
   cost: ResolutionCost,
 ): Iterable<Traffic & { readonly frontend: Frontend }> {
   cost.spend(bindings.length, hostsAndServers);
-  for (const { gateway, workload, hosts, frontendOf } of bindings)
-    for (const { server, name } of hosts) {
+  for (const { gateway, workload, hosts, allows, frontendOf } of bindings)
+    for (const candidate of hosts?.candidates(host) ?? []) {
+      const { server, name } = candidate;
       cost.spend(Math.max(textCost(name), textCost(host)), hostsAndServers);
-      const common = commonIstioHost(name, host);
+      const common = allows(candidate) ? commonIstioHost(name, host) : undefined;
       if (common === undefined) continue;
       cost.spend(itemCost, hostsAndServers);
       yield { gateway, workload, server, host: common, frontend: frontendOf(server) };
