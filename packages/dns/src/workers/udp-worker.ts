@@ -10,6 +10,7 @@ import { answerProxied } from "../server/proxy-datagrams.ts";
 import { ProxySources } from "../server/proxy-sources.ts";
 import { QueryLogRing } from "../server/query-log-ring.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
+import { FollowedShare } from "./share-changes.ts";
 import { WarmUp } from "./warm-up.ts";
 import { stopMode, WorkerControl } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
@@ -47,6 +48,7 @@ const pages = new ZoneHugePages();
 pages.add(start.shared);
 const collector = new GarbageCollector();
 collector.setZones(start.shared.zones);
+const share = new FollowedShare(start.shared);
 const signer = new AnswerSigner(runtime);
 for (const signing of start.signings) sign(signing);
 answerUntilEnd();
@@ -116,13 +118,11 @@ function readMessages(): void {
   if (!control.hasNewMessages()) return;
   for (;;) {
     const received = receiveMessageOnPort(port);
-    if (received === undefined) return;
+    if (received === undefined) return updateZones();
     const message = received.message as ToWorker;
     switch (message.kind) {
       case "share":
-        core.update(message.shared);
-        pages.add(message.shared);
-        collector.setZones(message.shared.zones);
+        share.apply(message.change);
         break;
       case "sign":
         sign(message.signing);
@@ -131,6 +131,14 @@ function readMessages(): void {
         core.setSigner(nameToText(message.origin), undefined);
     }
   }
+}
+
+function updateZones(): void {
+  const shared = share.take();
+  if (shared === undefined) return;
+  core.update(shared);
+  pages.add(shared);
+  collector.setZones(shared.zones);
 }
 
 function sign(signing: ZoneSigning): void {

@@ -17,6 +17,7 @@ import type { QueryLogRing } from "../server/query-log-ring.ts";
 import type { QueryLog } from "../server/query-log.ts";
 import { counterSlots, type SharedAuthority } from "../server/shared-authority.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
+import { shareChange } from "./share-changes.ts";
 import { SocketWorker, type ThreadIndex } from "./socket-worker.ts";
 import type { DeferredMessage } from "./udp-thread.ts";
 import { sumCounters, type WorkerCounters } from "./worker-control.ts";
@@ -78,13 +79,15 @@ export class UdpWorkers {
     this.#options = options;
     if (options.paused === true) Atomics.store(this.#paused, 0, 1);
     const collector = new GarbageCollector(releasedBytesMax);
-    collector.setZones(authority.share().zones);
+    let { zones } = authority.share();
+    collector.setZones(zones);
     const before = authority.onShareChanged;
     authority.onShareChanged = () => {
       before?.();
       const shared = authority.share();
-      this.#post({ kind: "share", shared });
-      collector.setZones(shared.zones);
+      this.#post({ kind: "share", change: shareChange(zones, shared) });
+      zones = shared.zones;
+      collector.setZones(zones);
       // The caller may still refer to a replaced zone.
       runtime.clock.after(0, () => collector.collectIfDue());
     };

@@ -3,6 +3,7 @@ import type { ZoneSigning } from "../dnssec/online-signer.ts";
 import type { Name } from "../name/name.ts";
 import type { SharedQueryLogRing } from "../server/query-log-ring.ts";
 import type { SharedAuthority } from "../server/shared-authority.ts";
+import type { ShareChange } from "./share-changes.ts";
 
 /** The `workerData` of a worker thread. */
 export interface WorkerStart {
@@ -22,7 +23,7 @@ export interface WorkerStart {
 
 /** A message to a running worker, which reads it when `WorkerControl` announces it. */
 export type ToWorker =
-  | { readonly kind: "share"; readonly shared: SharedAuthority }
+  | { readonly kind: "share"; readonly change: ShareChange }
   | { readonly kind: "sign"; readonly signing: ZoneSigning }
   | { readonly kind: "unsign"; readonly origin: Name };
 

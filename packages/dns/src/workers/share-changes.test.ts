@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SharedAuthority } from "../server/shared-authority.ts";
+import { FollowedShare, shareChange } from "./share-changes.ts";
+
+const sharing = (generations: Record<string, number>) =>
+  ({
+    zones: Object.entries(generations).map(([origin, generation]) => ({ origin, generation })),
+  }) as unknown as SharedAuthority;
+
+test("a change has only the new and replaced zones, and a worker arrives at the same state", () => {
+  const states = [
+    { a: 1, b: 2 },
+    { a: 1, b: 2, c: 3 },
+    { a: 4, c: 3 },
+    { a: 4, c: 3, b: 5 },
+  ].map(sharing);
+  const changes = states.slice(1).map((state, at) => shareChange(states[at]!.zones, state));
+  assert.deepEqual(
+    changes.map(({ shared, removedOrigins }) => [shared.zones.map(({ origin }) => origin), removedOrigins]),
+    [
+      [["c"], []],
+      [["a"], ["b"]],
+      [["b"], []],
+    ],
+  );
+  const followed = new FollowedShare(states[0]!);
+  for (const change of changes) followed.apply(change);
+  assert.deepEqual([followed.take(), followed.take()], [states.at(-1), undefined]);
+});
