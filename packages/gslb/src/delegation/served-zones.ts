@@ -1,10 +1,12 @@
 import { EventEmitter } from "node:events";
+import { deepEqual } from "@meridian/kube";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../names/zone-names.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ServedZone } from "../publish/zone-publisher.ts";
 import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
+import { groupBy } from "../text/group-by.ts";
 import { samePair } from "./delegated-zones-annotation.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
 
@@ -34,6 +36,12 @@ interface ServedZonesEvents {
 export class ServedZones extends EventEmitter<ServedZonesEvents> {
   readonly #options: ServedZonesOptions;
   readonly #byName = new Map<string, Served>();
+  /** By canonical zone name. */
+  readonly #byZone = new Map<string, { readonly holder: string; readonly pair: ZonePair }>();
+  /** These two are computed on demand, and again after a change. */
+  #zones: readonly string[] | undefined;
+  #byNameServer: ReadonlyMap<string, readonly ZonePair[]> | undefined;
+  #batch: { isChanged: boolean } | undefined;
 
   constructor(options: ServedZonesOptions) {
     super();
@@ -42,8 +50,9 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
 
   /** All served zones as spelled in their objects, including those being withdrawn. */
   get zones(): readonly string[] {
-    const zones = [...this.#byName.values()].flatMap(({ spec, leaving }) => [spec, ...leaving]);
-    return zones.map(({ loadBalancedZone }) => loadBalancedZone);
+    return (this.#zones ??= [...this.#byName.values()]
+      .flatMap(pairsOf)
+      .map(({ loadBalancedZone }) => loadBalancedZone));
   }
 
   has(name: string): boolean {
@@ -52,10 +61,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
 
   /** The name of the ZoneDelegation that owns a zone. */
   holder(loadBalancedZone: string): string | undefined {
-    const zone = canonicalName(loadBalancedZone);
-    for (const [name, { spec, leaving }] of this.#byName)
-      if ([spec, ...leaving].some((each) => canonicalName(each.loadBalancedZone) === zone)) return name;
-    return undefined;
+    return this.#byZone.get(canonicalName(loadBalancedZone))?.holder;
   }
 
   /**
@@ -65,8 +71,13 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
   isNameServerShared(pair: ZonePair): boolean {
     const { geoTag, nameServerPrefix } = this.#options.config;
     const nameOf = (zone: ZonePair): string => canonicalName(nameServerName(zone, geoTag, nameServerPrefix));
-    const others = [...this.#byName.values()].map(({ spec }) => spec).filter((spec) => !samePair(spec, pair));
-    return others.some((spec) => nameOf(spec) === nameOf(pair));
+    this.#byNameServer ??= new Map(
+      groupBy(
+        Array.from(this.#byName.values(), ({ spec }) => spec),
+        nameOf,
+      ).map((group) => [nameOf(group[0]), group]),
+    );
+    return this.#byNameServer.get(nameOf(pair))?.some((other) => !samePair(other, pair)) === true;
   }
 
   /** Serves an object's zones. @returns whether the set of zones changed */
@@ -82,8 +93,8 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
         canonicalName(zone) !== canonicalName(spec.loadBalancedZone) &&
         [undefined, name].includes(this.holder(zone)),
     );
-    this.#byName.set(name, { spec, leaving });
-    const pairs = before === undefined ? [] : [before.spec, ...before.leaving];
+    this.#store(name, { spec, leaving });
+    const pairs = before === undefined ? [] : pairsOf(before);
     const gone = pairs.filter(
       (pair) => !leaving.some((each) => samePair(each, pair)) && !samePair(pair, spec),
     );
@@ -92,7 +103,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     for (const pair of leaving) this.#serve(pair, negativeTtlSeconds, []);
     this.#serve(spec, negativeTtlSeconds, isKept ? [] : of.entries);
     const isNew = !isKept || gone.length > 0;
-    if (isNew) this.emit("change");
+    if (isNew) this.#onChange();
     return isNew;
   }
 
@@ -100,10 +111,40 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
   remove(name: string): boolean {
     const served = this.#byName.get(name);
     if (served === undefined) return false;
-    this.#byName.delete(name);
-    for (const pair of [served.spec, ...served.leaving]) this.#stop(pair);
-    this.emit("change");
+    this.#store(name, undefined);
+    for (const pair of pairsOf(served)) this.#stop(pair);
+    this.#onChange();
     return true;
+  }
+
+  /** Emits `change` only once for all of `work`, because each of its listeners goes through all zones. */
+  batch(work: () => void): void {
+    const batch = (this.#batch = { isChanged: false });
+    try {
+      work();
+    } finally {
+      this.#batch = undefined;
+      if (batch.isChanged) this.emit("change");
+    }
+  }
+
+  #onChange(): void {
+    if (this.#batch === undefined) this.emit("change");
+    else this.#batch.isChanged = true;
+  }
+
+  #store(name: string, served: Served | undefined): void {
+    const before = this.#byName.get(name);
+    if (deepEqual(before, served)) return;
+    for (const pair of before ? pairsOf(before) : [])
+      this.#byZone.delete(canonicalName(pair.loadBalancedZone));
+    // The first pair of a zone counts.
+    for (const pair of served ? pairsOf(served).toReversed() : [])
+      this.#byZone.set(canonicalName(pair.loadBalancedZone), { holder: name, pair });
+    if (served === undefined) this.#byName.delete(name);
+    else this.#byName.set(name, served);
+    this.#zones = undefined;
+    this.#byNameServer = undefined;
   }
 
   /** Updates a zone's peer sessions and NS set from its members, `without` the geo tags that withdraw or are drained. */
@@ -144,8 +185,10 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
   }
 
   pair(loadBalancedZone: string): ZonePair | undefined {
-    const zone = canonicalName(loadBalancedZone);
-    const all = [...this.#byName.values()].flatMap(({ spec, leaving }) => [spec, ...leaving]);
-    return all.find((each) => canonicalName(each.loadBalancedZone) === zone);
+    return this.#byZone.get(canonicalName(loadBalancedZone))?.pair;
   }
+}
+
+function pairsOf({ spec, leaving }: Served): readonly ZonePair[] {
+  return [spec, ...leaving];
 }

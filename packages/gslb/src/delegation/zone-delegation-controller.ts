@@ -32,7 +32,9 @@ import { ZoneDelegationWriter } from "./zone-delegation-writer.ts";
 
 export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
-  readonly cache: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
+  readonly cache: {
+    readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list" | "keys"> };
+  };
   readonly served: ServedZones;
   readonly drains: NameServerTrackerOptions["drains"];
   readonly events: Pick<EventRecorder, "record">;
@@ -101,6 +103,14 @@ export class ZoneDelegationController {
   enqueueAll(): void {
     for (const zone of this.#options.cache.zones.lister.list())
       this.controller.enqueue(objectKey(zone.metadata));
+  }
+
+  /** Calls `observe` for all objects at startup. */
+  observeAll(): void {
+    const { served, cache } = this.#options;
+    served.batch(() => {
+      for (const zone of cache.zones.lister.list()) this.observe(zone);
+    });
   }
 
   /**
@@ -351,8 +361,7 @@ export class ZoneDelegationController {
 
   /** Enqueues the objects that are not served, because a conflict with another object may have ended. */
   #enqueueUnserved(): void {
-    for (const { metadata } of this.#options.cache.zones.lister.list())
-      if (metadata.name !== undefined && !this.#options.served.has(metadata.name))
-        this.controller.enqueue(metadata.name);
+    for (const name of this.#options.cache.zones.lister.keys())
+      if (!this.#options.served.has(name)) this.controller.enqueue(name);
   }
 }

@@ -166,7 +166,7 @@ async function registerZonesAndHosts(
   await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => configuredZonesExist(cache, config));
   // Listen before any peer is queried, because a peer sends a NOTIFY only once for each later change.
   authority.onNotify = parts.handleNotify;
-  for (const zone of cache.zones.lister.list()) zones.observe(zone);
+  zones.observeAll();
   viewStore.retainPeers((zone) => parts.members.of(zone));
   peerOnlyHosts.reserve();
   // Objects that were listed before the Gslbs that use them may have been omitted, and must be listed again.

@@ -140,9 +140,9 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     this.#driftMs = time.driftMs;
     if (isChanged || this.#failbacks.length > 0)
       this.#failbacks = localFailbacks(failbackWatcher.objects, time.now + time.driftMs);
-    const zones = servedZones.zones.map(canonicalName);
+    const zones = new Set(servedZones.zones.map(canonicalName));
     for (const [zone, { probe }] of this.#zones) {
-      if (zones.includes(zone)) continue;
+      if (zones.has(zone)) continue;
       probe.setNeeded(false);
       this.#zones.delete(zone);
     }

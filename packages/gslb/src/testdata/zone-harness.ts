@@ -71,7 +71,11 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
   const announcedTo: string[] = [];
   const own: ZoneHarness["own"] = { addresses: { addresses: ["192.0.2.1"] }, isAnswering: true };
   const informer = { isBehind: false };
-  const lister = { get: (name: string) => objects.get(name), list: () => [...objects.values()] };
+  const lister = {
+    get: (name: string) => objects.get(name),
+    list: () => [...objects.values()],
+    keys: () => objects.keys(),
+  };
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
   const served = new ServedZones({
