@@ -544,6 +544,12 @@ const zoneConditions: readonly Condition[] = [
         "The zone cannot be served as specified. If the object was valid before, its previous zone is still served.",
         "Correct the problem in the message.",
       ],
+      [
+        "OverBudget",
+        "False",
+        "The operator's memory limit has no room for [another zone](../budget.md#zones).",
+        "Delete ZoneDelegations, or raise that limit.",
+      ],
     ],
   },
   {

@@ -4,7 +4,7 @@ import { overBudgetKey } from "../src/state/fault-times.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { Problem } from "./fleet-model.ts";
 
-/** The objects that exceed a cluster's memory budget. A refused Gslb is left out, because its condition says the same. */
+/** The objects that exceed a cluster's memory budget. A refused Gslb or ZoneDelegation is left out, because its condition says the same. */
 export function budgetProblems({ name, published }: ClusterFacts): readonly Problem[] {
   const { overBudget = [], overBudgetGslbs = 0 } = published ?? {};
   // Other ignored objects may serve no names, and neither may a legacy or deleted Gslb.
@@ -13,7 +13,9 @@ export function budgetProblems({ name, published }: ClusterFacts): readonly Prob
       ? hasStaticRecords || (kind === "Gslb" && overBudgetGslbs > 0)
       : limit !== "map" && (kind === "Zone" || kind === "DNSEndpoint");
   return overBudget
-    .filter(({ kind, limit }) => kind !== "Gslb" || limit === "cache" || limit === "map")
+    .filter(
+      ({ kind, limit }) => !["Gslb", "ZoneDelegation"].includes(kind) || limit === "cache" || limit === "map",
+    )
     .map((object) => {
       const { kind, limit, message } = object;
       const since = published?.since?.[overBudgetKey(object)];

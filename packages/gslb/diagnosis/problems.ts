@@ -68,6 +68,7 @@ const gslbRemedies = new Map([
   ],
 ]);
 const zoneRemedies = new Map([
+  ["OverBudget", "Delete unused ZoneDelegations, or raise the operator's memory limit."],
   ["Accepted", "Correct the ZoneDelegation, or its entry in DNS_ZONES."],
   ["Programmed", "Check the DNS provider's settings and this cluster's public DNS address."],
   ["PeersReachable", networkRemedy],
@@ -213,10 +214,10 @@ export function gslbProblems(
 }
 
 function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): readonly Problem[] {
-  return zoneDelegations.flatMap(({ metadata, status }) =>
+  const problems = zoneDelegations.flatMap(({ metadata, status }) =>
     (status?.conditions ?? [])
       .filter((each) => needsAttention(each) && (published === undefined || each.type !== "PeersReachable"))
-      .map(({ type, status: value, reason, message, lastTransitionTime: since }) => ({
+      .map(({ type, status: value, reason, message, lastTransitionTime: since }): Problem => ({
         severity:
           value === "False" && type !== "PeersReachable" && !nameServerRemedies.has(reason)
             ? "error"
@@ -224,10 +225,16 @@ function zoneProblems({ name, published, zoneDelegations }: ClusterFacts): reado
         reason,
         cluster: name,
         message: `ZoneDelegation ${metadata.name} in ${name}: ${message}`,
-        remedy: nameServerRemedies.get(reason) ?? zoneRemedies.get(type) ?? otherRemedy,
+        remedy:
+          nameServerRemedies.get(reason) ?? zoneRemedies.get(reason) ?? zoneRemedies.get(type) ?? otherRemedy,
         since,
       })),
   );
+  // Hundreds of zones can be refused.
+  const [refused, ...others] = problems.filter(({ reason }) => reason === "OverBudget");
+  if (refused === undefined || others.length === 0) return problems;
+  const message = `${refused.message} (and ${counted(others.length, "more ZoneDelegation")})`;
+  return [{ ...refused, message }, ...problems.filter(({ reason }) => reason !== "OverBudget")];
 }
 
 function sample(hosts: readonly string[]): Pick<Problem, "hosts" | "hostCount"> {

@@ -9,6 +9,7 @@ interface Budget {
 export interface Budgets {
   readonly budget?: Budget | undefined;
   readonly cache?: { readonly budget: Budget | undefined };
+  readonly zoneBudget?: Budget | undefined;
   readonly networkBudgets?: Readonly<Record<string, Budget>> | undefined;
 }
 
@@ -16,9 +17,10 @@ export interface Budgets {
 export function budgetReadings({
   budget,
   cache,
+  zoneBudget,
   networkBudgets,
 }: Budgets): ReadonlyMap<string, BudgetReading> {
-  const all = Object.entries({ records: budget, cache: cache?.budget, ...networkBudgets });
+  const all = Object.entries({ records: budget, cache: cache?.budget, zones: zoneBudget, ...networkBudgets });
   return new Map(all.flatMap(([name, each]) => (each === undefined ? [] : [[name, each.reading]])));
 }
 

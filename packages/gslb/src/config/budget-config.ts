@@ -50,7 +50,7 @@ export function defaultPeerBytes(memoryBytes: number): number {
   return peerShare * usableBytesOf(memoryBytes);
 }
 
-function usableBytesOf(memoryBytes: number): number {
+export function usableBytesOf(memoryBytes: number): number {
   return Math.max(memoryBytes - baseBytes, usableBytesMin);
 }
 

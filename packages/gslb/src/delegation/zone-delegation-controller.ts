@@ -28,6 +28,7 @@ import { NameServerTracker, type NameServerTrackerOptions } from "./name-server-
 import { ParentWriter, settleMs } from "./parent-writer.ts";
 import type { DelegationProvider } from "./providers/delegation-provider.ts";
 import type { ServedZones } from "./served-zones.ts";
+import type { ZoneBudget } from "./zone-budget.ts";
 import { ZoneDelegationWriter } from "./zone-delegation-writer.ts";
 
 export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
@@ -36,6 +37,8 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
     readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list" | "keys"> };
   };
   readonly served: ServedZones;
+  /** Default: any number of zones is served. */
+  readonly budget?: ZoneBudget | undefined;
   readonly drains: NameServerTrackerOptions["drains"];
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter | undefined;
@@ -107,9 +110,11 @@ export class ZoneDelegationController {
 
   /** Calls `observe` for all objects at startup. */
   observeAll(): void {
-    const { served, cache } = this.#options;
+    const { served, cache, budget } = this.#options;
+    const zones = cache.zones.lister.list();
+    for (const zone of zones) budget?.add(zone);
     served.batch(() => {
-      for (const zone of cache.zones.lister.list()) this.observe(zone);
+      for (const zone of zones) this.observe(zone);
     });
   }
 
@@ -121,6 +126,13 @@ export class ZoneDelegationController {
    */
   observe(zone: ZoneDelegation): string | undefined {
     const name = zone.metadata.name ?? "";
+    this.#options.budget?.add(zone);
+    const refusal = this.#options.budget?.refusal(name);
+    if (refusal !== undefined) {
+      // This replica may have served it before it saw the objects that come first.
+      this.#stopServing(name);
+      return refusal;
+    }
     const problem = this.#problemOf(zone);
     if (problem !== undefined || zone.spec === undefined) {
       this.#serveDelegated(zone);
@@ -156,6 +168,7 @@ export class ZoneDelegationController {
     if (zone === undefined) {
       // An object from DNS_ZONES is recreated and may still be delegated, so keep serving its zone.
       if (!this.#isConfigured(name)) this.#stopServing(name);
+      if (this.#options.budget?.delete(name) === true) this.#enqueueUnserved();
       this.#objects.forget(name);
       return undefined;
     }
@@ -167,7 +180,8 @@ export class ZoneDelegationController {
         : delegatedPairs(zone).length > 0;
       if (await this.#objects.writeMetadata(zone, { hasFinalizer }, signal)) return "lagging";
       const dnsServers = zone.status?.dnsServers ?? [];
-      const status = { dnsServers, conditions: rejectedZoneConditions(problem ?? "") };
+      const reason = this.#options.budget?.isRefused(name) === true ? "OverBudget" : "InvalidZone";
+      const status = { dnsServers, conditions: rejectedZoneConditions(problem ?? "", reason) };
       return (await this.#objects.writeStatus(zone, status, signal)) ? undefined : "lagging";
     }
     return this.#reconcileValid(zone, zone.spec, signal);

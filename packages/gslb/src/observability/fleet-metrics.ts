@@ -126,7 +126,7 @@ export const fleetMetrics: ScrapedMetrics = {
     },
   },
   meridian_budget_limit_bytes: perBudget(
-    "The limit of each memory budget: the total (records), its shares if a setting changes them (namespace and object), the informer caches (cache), and data from DNS (peer-zones, all-peer-zones, peer-addresses, name-addresses, outside-probes and outside-reports).",
+    "The limit of each memory budget: the total (records), its shares if a setting changes them (namespace and object), the informer caches (cache), the ZoneDelegations (zones), and data from DNS (peer-zones, all-peer-zones, peer-addresses, name-addresses, outside-probes and outside-reports).",
     "limitBytes",
   ),
   meridian_budget_used_bytes: perBudget(

@@ -122,7 +122,7 @@ export const perObjectMetrics: Readonly<Record<string, StreamedMetric>> = {
   },
   meridian_budget_refused: {
     type: "gauge",
-    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total, cache, map, addresses, outside-probes or outside-reports. For cache, only one ignored object of each namespace is listed, and for map, one of each kind. The kind Zone stands for hosts that only peers declare.",
+    help: "1 for each object that is not served in full, by the limit that it exceeds: object, namespace, total, cache, map, zones, addresses, outside-probes or outside-reports. For cache, only one ignored object of each namespace is listed, and for map, one of each kind. The kind Zone stands for hosts that only peers declare.",
     labelNames: ["kind", "namespace", "name", "limit"],
     *samples({ budgets = [] }) {
       for (const [, { refused }] of budgets)

@@ -28,6 +28,7 @@ const refusedKindRanks: Readonly<Record<string, number>> = {
   Peer: 2,
   DNSEndpoint: 2,
   Gslb: 3,
+  ZoneDelegation: 4,
 };
 
 /**
@@ -40,6 +41,7 @@ export function describeCluster(
   {
     cache,
     budget,
+    zoneBudget,
     networkBudgets,
     servedZones,
     peers,
@@ -48,7 +50,7 @@ export function describeCluster(
     nameServers,
   }: Pick<
     Sources,
-    "cache" | "budget" | "networkBudgets" | "servedZones" | "peers" | "fleet" | "differences"
+    "cache" | "budget" | "zoneBudget" | "networkBudgets" | "servedZones" | "peers" | "fleet" | "differences"
   > & {
     readonly nameServers: NameServerTracker;
   },
@@ -77,7 +79,7 @@ export function describeCluster(
       ...omitUndefined({ delegation: nameServers.describe(zone) ?? known?.delegation }),
     };
   });
-  const readings = budgetReadings({ cache, budget, networkBudgets });
+  const readings = budgetReadings({ cache, budget, zoneBudget, networkBudgets });
   const overBudget = overBudgetObjects(readings);
   const refusedGslbs = readings.get("records")?.refused.filter(({ kind }) => kind === "Gslb").length ?? 0;
   const ignored = cache.budget?.ignoredGslbs() ?? [];
@@ -100,7 +102,7 @@ export function describeCluster(
   };
 }
 
-/** Refused Gslbs come last, because their conditions report them too. Ignored ones get no condition. */
+/** Refused Gslbs and ZoneDelegations come last, because their conditions report them too. Ignored ones get no condition. */
 export function overBudgetObjects(readings: ReadonlyMap<string, BudgetReading>): readonly OverBudgetObject[] {
   const rank = ({ kind, limit, hasStaticRecords = false }: OverBudgetObject): number => {
     if (limit === "cache" && (kind === "Gslb" || hasStaticRecords)) return 0;

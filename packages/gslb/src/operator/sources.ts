@@ -14,6 +14,7 @@ import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { lookUpDelegation } from "../delegation/discovery/parent-delegation.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
+import { ZoneBudget } from "../delegation/zone-budget.ts";
 import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
 import { GraceStore } from "../grace/grace-store.ts";
@@ -50,6 +51,7 @@ export interface Sources {
   readonly cache: ClusterCache;
   /** `undefined` if memory is not limited. */
   readonly budget: BudgetLedger | undefined;
+  readonly zoneBudget: ZoneBudget | undefined;
   readonly networkBudgets: NetworkBudgets | undefined;
   readonly endpointAdmission: EndpointAdmission | undefined;
   readonly events: EventRecorder;
@@ -252,6 +254,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   return {
     cache,
     budget,
+    zoneBudget: config.budget && new ZoneBudget(runtime.log, config.budget, config.zones),
     networkBudgets,
     endpointAdmission,
     events,

@@ -17,10 +17,10 @@ export interface SubLimit extends Omit<BudgetReading, "refused"> {
 export interface OverBudgetObject {
   /** `Zone` stands for the hosts of a zone that only peers declare. `Peer` and `Addresses` are not Kubernetes kinds either. */
   readonly kind: string;
-  /** Empty for those three. */
+  /** Empty for those three, and for a ZoneDelegation. */
   readonly namespace: string;
   readonly name: string;
-  /** `object`, `namespace`, `total`, `cache`, `map`, `addresses`, `outside-probes` or `outside-reports`. */
+  /** `object`, `namespace`, `total`, `cache`, `map`, `zones`, `addresses`, `outside-probes` or `outside-reports`. */
   readonly limit: string;
   /** Names the object, the limit and the remedy. */
   readonly message: string;

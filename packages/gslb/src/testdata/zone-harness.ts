@@ -10,6 +10,7 @@ import type { OwnAddresses } from "../delegation/discovery/own-dns-addresses.ts"
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
+import { ZoneBudget } from "../delegation/zone-budget.ts";
 import { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePair } from "../names/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
@@ -19,6 +20,8 @@ export interface ZoneHarnessOptions {
   readonly zones?: readonly ZoneDelegation[];
   readonly settings?: Readonly<Record<string, string>>;
   readonly provider?: DelegationProvider;
+  /** The memory limit. Default: none. */
+  readonly memoryBytes?: number;
   readonly drains?: readonly Drain[];
   /** Answers queries to edge servers and peers. By default they are unreachable. */
   readonly answer?: (question: {
@@ -57,11 +60,15 @@ export interface ZoneHarness {
 /** Creates the harness and starts its controller. */
 export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
   const { zones = [], settings = {}, provider, keep = (status) => status } = options;
-  const config = parseOperatorConfig({
-    CLUSTER_GEO_TAG: "eu",
-    EDGE_DNS_SERVERS: "192.0.2.53",
-    ...settings,
-  }).config!;
+  const config = parseOperatorConfig(
+    {
+      CLUSTER_GEO_TAG: "eu",
+      EDGE_DNS_SERVERS: "192.0.2.53",
+      ...settings,
+    },
+    undefined,
+    options.memoryBytes,
+  ).config!;
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const objects = new Map(zones.map((zone) => [zone.metadata.name!, zone]));
@@ -126,6 +133,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     served,
+    budget: config.budget && new ZoneBudget(runtime.log, config.budget, config.zones),
     drains: () => options.drains ?? [],
     config,
     members,

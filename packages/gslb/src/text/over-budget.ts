@@ -2,8 +2,8 @@ import { objectKey } from "@meridian/kube";
 import type { OverBudgetObject } from "../resources/budget-reading.ts";
 
 const objectsMax = 5;
-/** No host is refused because of these. */
-const kindsWithoutHosts = ["Addresses", "Peer"];
+/** No host of a served zone is refused because of these. */
+const kindsWithoutHosts = ["Addresses", "Peer", "ZoneDelegation"];
 
 /** A refused host is not tracked, so the objects that may have it are named instead. `undefined` if there are none. */
 export function overBudgetHint(objects: readonly OverBudgetObject[] = []): string | undefined {

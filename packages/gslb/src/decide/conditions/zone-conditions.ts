@@ -43,9 +43,12 @@ export interface ZoneFacts {
 }
 
 /** The complete conditions of a ZoneDelegation that cannot be served. */
-export function rejectedZoneConditions(message: string): readonly ConditionOutcome[] {
+export function rejectedZoneConditions(
+  message: string,
+  reason: "InvalidZone" | "OverBudget" = "InvalidZone",
+): readonly ConditionOutcome[] {
   return [
-    { type: "Accepted", status: "False", reason: "InvalidZone", message },
+    { type: "Accepted", status: "False", reason, message },
     {
       type: "Programmed",
       status: "False",

@@ -39,7 +39,16 @@ type Options = Pick<
 
 interface Inputs extends Pick<
   Sources,
-  "cache" | "events" | "keys" | "peers" | "members" | "servedZones" | "edgeServers" | "addresses" | "fleet"
+  | "cache"
+  | "events"
+  | "keys"
+  | "peers"
+  | "members"
+  | "servedZones"
+  | "edgeServers"
+  | "addresses"
+  | "fleet"
+  | "zoneBudget"
 > {
   readonly tasks: TaskScope;
   /** Ends when shutdown begins. */
@@ -84,6 +93,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
     cache,
     peers,
     served: servedZones,
+    budget: inputs.zoneBudget,
     drains: (zone) => inputs.fleet.of(zone).drains,
     events: inputs.events,
     config,
