@@ -140,6 +140,7 @@ export function fleetProblems(
     ...hostProblems(rows),
     ...removalProblems(removed),
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
+    ...current.flatMap(drainProblems),
     ...peerProblems(current),
     ...witnessProblems(current),
     ...current.flatMap(replicaProblems),
@@ -164,6 +165,21 @@ export function hostProblems(rows: readonly HostRow[]): readonly Problem[] {
     const hosts = rows.filter(affects).map(({ host }) => host);
     const subject = hosts.length === 1 ? hosts[0] : counted(hosts.length, "host");
     return hosts.length === 0 ? [] : [{ ...problem, message: `${text} for ${subject}`, ...sample(hosts) }];
+  });
+}
+
+/** Errors, because someone who relies on such a drain may take down a cluster that still gets traffic. */
+function drainProblems({ name, published }: ClusterFacts): readonly Problem[] {
+  return (published?.refusedDrains ?? []).map(({ problem, configMaps, count }) => {
+    const more = count > configMaps.length ? ` and ${count - configMaps.length} more` : "";
+    return {
+      severity: "error",
+      reason: "DrainRefused",
+      cluster: name,
+      message: `${name} refuses ${counted(count, "drain")} (ConfigMap ${configMaps.join(", ")}${more}): ${problem}`,
+      remedy:
+        "A refused drain moves no traffic. Correct it before you take the cluster down, or delete it if it is not needed.",
+    };
   });
 }
 

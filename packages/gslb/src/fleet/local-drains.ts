@@ -2,10 +2,13 @@ import { objectKey, type ConfigMap } from "@meridian/kube";
 import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { peerKeyName } from "../keys/peer-key.ts";
-import { drainBytes, drainBytesMax } from "../protocol/cluster-report.ts";
+import { drainAdmission, drainLimitProblem } from "../protocol/cluster-report.ts";
 import { moveStep } from "../reports/drain-move.ts";
 import { drainAuthor, isDrainConfigMap, parseDrain, parseNameServerDrain } from "../reports/drain-object.ts";
 import { oldestFirst } from "../reports/request-fields.ts";
+import type { RefusedDrains } from "../state/cluster-state.ts";
+import { groupBy } from "../text/group-by.ts";
+import { shortText } from "../text/short-text.ts";
 
 /** What one drain ConfigMap of this cluster currently does. */
 export type LocalDrain = { readonly object: ConfigMap } & (
@@ -30,23 +33,32 @@ export interface DrainContext {
   readonly now: number;
 }
 
-/** Keeps the published cluster state within its size limit. */
+/** These keep the published cluster state within its size limit. */
 const reasonLengthMax = 200;
+const refusalCausesMax = 10;
+const namedConfigMapsMax = 3;
 
 /** Evaluates a cluster's drain ConfigMaps. Older ones come first, so that a new one cannot push them over the size limit. */
 export function localDrains(objects: readonly ConfigMap[], context: DrainContext): readonly LocalDrain[] {
   const sorted = oldestFirst(objects.filter(isDrainConfigMap));
-  let bytes = 0;
+  const admit = drainAdmission();
   return sorted.map((object) => {
     const local = evaluate(object, context);
-    if (local.state !== "active") return local;
-    if (bytes + drainBytes(local.drain) > drainBytesMax) {
-      const problem = `the active drains would exceed ${drainBytesMax} bytes; remove some, or drain the whole cluster instead of listing hosts`;
-      return { object, state: "refused", problem };
-    }
-    bytes += drainBytes(local.drain);
-    return local;
+    if (local.state !== "active" || admit(local.drain)) return local;
+    return { object, state: "refused", problem: drainLimitProblem(local.drain) };
   });
+}
+
+/** Summarizes the refused drains for the published state. */
+export function refusedDrains(drains: readonly LocalDrain[]): readonly RefusedDrains[] {
+  const refused = drains.filter((each) => each.state === "refused");
+  return groupBy(refused, ({ problem }) => problem)
+    .slice(0, refusalCausesMax)
+    .map((group) => ({
+      problem: shortText(group[0].problem),
+      configMaps: group.slice(0, namedConfigMapsMax).map(({ object }) => objectKey(object.metadata)),
+      count: group.length,
+    }));
 }
 
 function evaluate(object: ConfigMap, { geoTag: self, geoTags, hasPeerKey, now }: DrainContext): LocalDrain {

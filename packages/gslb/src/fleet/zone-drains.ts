@@ -1,7 +1,7 @@
 import { parseChoice } from "@meridian/runtime";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { isInZone } from "../names/dns-name.ts";
-import { drainBytes, drainBytesMax, type ReportedDrain } from "../protocol/cluster-report.ts";
+import { drainAdmission, type ReportedDrain } from "../protocol/cluster-report.ts";
 import type { PeerReport } from "../reports/peer-reports.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 
@@ -54,10 +54,7 @@ export function zoneDrains(facts: ZoneFacts): ZoneDrains {
       storedIn: from,
     })),
   ];
-  let bytes = 0;
-  const repeated = remote.filter(
-    (drain) => drain.geoTag === self && (bytes += drainBytes(drain)) <= drainBytesMax,
-  );
+  const repeated = remote.filter(({ geoTag }) => geoTag === self).filter(drainAdmission());
   return {
     active: [...new Map(all.map((drain) => [JSON.stringify(drain), drain])).values()],
     reported: [...own, ...repeated],

@@ -4,6 +4,7 @@ import { budgetReadings } from "../budget/budget-readings.ts";
 import type { BudgetReading, OverBudgetObject } from "../resources/budget-reading.ts";
 import { addressesOf } from "../delegation/discovery/dns-server-entries.ts";
 import type { NameServerTracker } from "../delegation/name-server-tracker.ts";
+import { refusedDrains } from "../fleet/local-drains.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { nameServerName } from "../names/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
@@ -88,6 +89,7 @@ export function describeCluster(
     .flatMap(({ key, hasHosts }) => (hasHosts ? key : []))
     .sort()
     .slice(0, ignoredGslbsMax);
+  const refused = refusedDrains(fleet.local);
   return {
     geoTag,
     ...omitUndefined({ version }),
@@ -99,6 +101,7 @@ export function describeCluster(
     ...(overBudget.length > 0 && { overBudget }),
     ...(overBudgetGslbs > 0 && { overBudgetGslbs }),
     ...(ignoredGslbs.length > 0 && { ignoredGslbs }),
+    ...(refused.length > 0 && { refusedDrains: refused }),
   };
 }
 

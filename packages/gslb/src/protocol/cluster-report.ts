@@ -73,6 +73,8 @@ export interface LegacyOutage {
 
 /** Limits the drains that a cluster stores, and separately those that it repeats, so that a report fits one DNS message. */
 export const drainBytesMax = 24_000;
+/** Further room for drains of all hosts, so that lists of hosts cannot block one. */
+const reservedBytes = 2_000;
 /** The failback requests' share of a report. */
 export const requestBytesMax = 8_000;
 /** A record's compressed owner name, type, class, TTL and length. */
@@ -94,8 +96,35 @@ export function reportRecords({ drains, legacyOutages, standing }: ClusterReport
 }
 
 /** An upper bound on the size of a drain in a report. */
-export function drainBytes(drain: ReportedDrain): number {
+function drainBytes(drain: ReportedDrain): number {
   return drainRecord(drain).length + recordOverheadBytes;
+}
+
+/**
+ * Returns a function that admits drains to a report in turn. A cluster's first drain of all hosts always fits. The reserve
+ * is used last, so every drain that released versions admit is still admitted.
+ */
+export function drainAdmission(): (drain: ReportedDrain) => boolean {
+  let [bytes, reserved] = [0, 0];
+  const drained = new Set<string>();
+  return (drain) => {
+    const size = drainBytes(drain);
+    const isWhole = drain.hosts === undefined;
+    if (bytes + size <= drainBytesMax) bytes += size;
+    else if (isWhole && (reserved + size <= reservedBytes || !drained.has(drain.geoTag))) reserved += size;
+    else return false;
+    if (isWhole) drained.add(drain.geoTag);
+    return true;
+  };
+}
+
+/** Why `drainAdmission` has refused a drain. */
+export function drainLimitProblem({ geoTag, hosts }: ReportedDrain): string {
+  const fix =
+    hosts === undefined
+      ? `remove some of the other drains of all hosts of ${geoTag}`
+      : "remove some, or drain the whole cluster instead of listing hosts";
+  return `the active drains would exceed ${drainBytesMax} bytes; ${fix}`;
 }
 
 /** About the size of a failback request in a report. */

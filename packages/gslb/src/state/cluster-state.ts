@@ -40,12 +40,22 @@ export interface ClusterState {
   readonly overBudgetGslbs?: number;
   /** Up to 500 Gslbs that are not cached although their status lists hosts, as `namespace/name`. Absent if there are none. */
   readonly ignoredGslbs?: readonly string[];
+  /** Up to 10 causes for which drains stored in this cluster have no effect. Absent if none is refused. */
+  readonly refusedDrains?: readonly RefusedDrains[];
   /** Absent if none is configured. */
   readonly witnesses?: readonly WitnessState[];
   /** The operator's own CRDs that have been deleted. Absent if there are none. */
   readonly missingCrds?: readonly string[];
   /** When each of the faults above began, in wall-clock milliseconds, by its reason and its geo tag or object. Absent if there are none. */
   readonly since?: Readonly<Record<string, number>>;
+}
+
+/** The drains that are refused for one cause. */
+export interface RefusedDrains {
+  readonly problem: string;
+  /** The oldest three, as `namespace/name`. */
+  readonly configMaps: readonly string[];
+  readonly count: number;
 }
 
 /** How this cluster reaches a witness. */
@@ -166,6 +176,9 @@ const stateSchema = objectOf<ClusterState>({
   ),
   overBudgetGslbs: v.optional(finite),
   ignoredGslbs: v.optional(strings),
+  refusedDrains: v.optional(
+    v.array(objectOf<RefusedDrains>({ problem: v.string(), configMaps: strings, count: finite })),
+  ),
   witnesses: v.optional(
     v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),
   ),

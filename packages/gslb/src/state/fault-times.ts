@@ -37,6 +37,7 @@ function* faultKeys(state: ClusterState): Generator<string> {
   } = state;
   if (missingPermissions.length > 0) yield faultKey("MissingPermissions", self);
   if (missingCrds !== undefined) yield faultKey("CrdMissing", self);
+  if (state.refusedDrains !== undefined) yield faultKey("DrainRefused", self);
   yield* overBudget.map(overBudgetKey);
   for (const { reason } of replicaFaults) yield faultKey(reason, self);
   if (witnesses.some(({ failure }) => failure !== undefined)) yield "WitnessUnreachable";
