@@ -56,9 +56,9 @@ export class DrainEvents {
     const idOf = ({ object, message }: DrainEvent): string => `${object.metadata.uid} ${message}`;
     const all = [...local.flatMap((each) => this.#eventsOf(each)), ...failbacks.flatMap(failbackEvents)];
     const current = new Map(all.map((event) => [idOf(event), event]));
+    const byUid = new Map(local.map((each) => [each.object.metadata.uid, each]));
     for (const { object, reason } of this.#recorded.values()) {
-      const { state, object: latest = object } =
-        local.find((each) => each.object.metadata.uid === object.metadata.uid) ?? {};
+      const { state, object: latest = object } = byUid.get(object.metadata.uid) ?? {};
       if (reason !== "DrainStarted" || state === "active") continue;
       const end =
         parseDrainMove(latest, Infinity).move.undrainMs === undefined

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { now, plan } from "../../testdata/gslb-plans.ts";
-import type { Drain } from "./traffic-state.ts";
+import { activeDrains, type Drain } from "./traffic-state.ts";
 
 test("many drains give the same answer as the strongest of each cluster, which are all that a host keeps", () => {
   const drain = (geoTag: string, share?: number): Drain => ({
@@ -20,4 +20,15 @@ test("many drains give the same answer as the strongest of each cluster, which a
     assert.deepEqual(many.records, planOf(few.slice(1, 3)).records);
     assert.equal(many.hosts[0]!.deferrals?.length, 2);
   }
+});
+
+test("a host's name is normalized once, however many drains there are", (t) => {
+  const drains = Array.from({ length: 500 }, (_, index) => ({
+    geoTag: "eu",
+    hosts: [`h${index}.test`],
+    source: "",
+  }));
+  const { mock } = t.mock.method(String.prototype, "toLowerCase");
+  const found = activeDrains({ drains, flapping: [] }, "H7.test.", now);
+  assert.deepEqual([mock.callCount(), found], [1, [drains[7]]]);
 });

@@ -69,9 +69,9 @@ export const steadyTraffic: TrafficState = { drains: [], flapping: [] };
 
 /** The unexpired drains that affect a host. */
 export function activeDrains({ drains }: TrafficState, host: string, now: number): readonly Drain[] {
-  return drains.filter(
-    ({ hosts, until = Infinity }) => until > now && (hosts?.includes(canonicalName(host)) ?? true),
-  );
+  if (drains.length === 0) return drains;
+  const name = canonicalName(host);
+  return drains.filter(({ hosts, until = Infinity }) => until > now && (hosts?.includes(name) ?? true));
 }
 
 /** Each host keeps its drains, to explain its answer. */
