@@ -80,7 +80,8 @@ export function trimEndpointSlice(slice: EndpointSlice): EndpointSlice {
   };
 }
 
-function identity({
+/** The metadata that identifies an object and its version. */
+export function identity({
   name,
   namespace,
   uid,

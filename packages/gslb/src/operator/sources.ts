@@ -37,6 +37,7 @@ import { drainLabel } from "../reports/drain-object.ts";
 import { failbackLabel } from "../reports/failback-object.ts";
 import { PeerClocks, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import { PeerReports } from "../reports/peer-reports.ts";
+import { trimRequest } from "../reports/request-fields.ts";
 import { HostStates } from "../standing/host-states.ts";
 import { RetainedAddresses } from "../standing/retained-addresses.ts";
 import { StandingStore } from "../standing/standing-store.ts";
@@ -200,8 +201,16 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   });
 
   // The fleet as a whole.
-  const drains = watchConfigMaps({ labelSelector: drainLabel });
-  const failbackWatcher = watchConfigMaps({ labelSelector: failbackLabel });
+  const watchRequests = (label: string): ConfigMapWatcher =>
+    new ConfigMapWatcher(runtime, {
+      client,
+      namespace,
+      selector: { labelSelector: label },
+      transform: (object) => trimRequest(object, label),
+      batchesChanges: true,
+    });
+  const drains = watchRequests(drainLabel);
+  const failbackWatcher = watchRequests(failbackLabel);
   const query = (session: PeerSession, name: string) =>
     queryText(session, { dnsClient, name, deadlineMs, signal: tasks.signal });
   const clocks = new PeerClocks(runtime.clock, { geoTag, peers, query });

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { localDrains } from "../fleet/local-drains.ts";
+import type { ConfigMap } from "@meridian/kube";
+import { localDrains, refusedDrains } from "../fleet/local-drains.ts";
 import { parseReport, reportRecords } from "../protocol/cluster-report.ts";
 import { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./drain-object.ts";
+import { localFailbacks } from "./failback-object.ts";
+import { trimRequest } from "./request-fields.ts";
 
 const until = Date.parse("2030-01-31T18:00:00Z");
 
@@ -80,6 +83,81 @@ test("the newest drains are refused when a report would not fit one DNS message"
     ["active", "active", "refused"],
   );
   assert.equal(drains[2]!.object, objects[0]);
+});
+
+const context = { geoTag: "eu", geoTags: ["eu", "us"], hasPeerKey: true, now: 0 };
+const hostList = (count: number): string =>
+  Array.from({ length: count }, (_, index) => `h${index}.x.com`).join();
+const stored = (name: string, data: Record<string, string>, label = drainLabel): ConfigMap => ({
+  apiVersion: "v1",
+  kind: "ConfigMap",
+  metadata: { namespace: "k8gb", name, labels: { [label]: "true" } },
+  data,
+});
+
+test("drains of all hosts use a reserve, displace no other drain, and each cluster's first one always fits", () => {
+  const many = (prefix: string, data: Record<string, string>): ConfigMap[] =>
+    Array.from({ length: 1000 }, (_, index) => stored(`${prefix}${1000 + index}`, data));
+  const objects = [
+    ...many("a", { cluster: "eu", hosts: "h.x.com" }),
+    ...many("b", { cluster: "eu" }),
+    stored("c", { cluster: "us" }),
+  ];
+  const drains = localDrains(objects, context);
+  const active = (prefix: string): number =>
+    drains.filter(({ state, object }) => state === "active" && object.metadata.name!.startsWith(prefix))
+      .length;
+  // They take 37 and 22 bytes each, and one of the latter fits the rest of the 24,000.
+  assert.deepEqual([active("a"), active("b"), active("c")], [648, 1 + 90, 1]);
+  assert.deepEqual(refusedDrains(drains), [
+    {
+      problem:
+        "the active drains would exceed 24000 bytes; remove some, or drain the whole cluster instead of listing hosts",
+      configMaps: ["k8gb/a1648", "k8gb/a1649", "k8gb/a1650"],
+      count: 352,
+    },
+    {
+      problem:
+        "the active drains would exceed 24000 bytes; remove some of the other drains of all hosts of eu",
+      configMaps: ["k8gb/b1091", "k8gb/b1092", "k8gb/b1093"],
+      count: 909,
+    },
+  ]);
+});
+
+test("a cached drain or failback request is small, and has the effect of the whole object", () => {
+  const long = "x".repeat(1e6);
+  const cases: Record<string, string>[] = [
+    { Reason: ` ${long}` },
+    { hosts: "A.x.com., a.x.com ".repeat(50_000) },
+    { hosts: hostList(100) },
+    { hosts: hostList(50_000) },
+    { hosts: `a.x.com ${long}` },
+    { hosts: "a.x.com ." },
+    { hosts: " " },
+    { cluster: long },
+    { note: long },
+  ];
+  const effect = (object: ConfigMap): unknown =>
+    [...localDrains([object], context), ...localFailbacks([object], 0)].map((each) => ({
+      ...each,
+      object: undefined,
+    }));
+  for (const data of cases)
+    for (const [label, base] of [
+      [drainLabel, { cluster: "eu" }],
+      ["meridian/failback", {}],
+    ] as const) {
+      const plain = stored("a", { ...base, ...data }, label);
+      const annotations = {
+        "meridian/drain-over": "10m",
+        "kubectl.kubernetes.io/last-applied-configuration": long,
+      };
+      const object = { ...plain, metadata: { ...plain.metadata, annotations }, binaryData: { a: long } };
+      const trimmed = trimRequest(object, label);
+      assert.deepEqual(effect(trimmed), effect(object));
+      assert.ok(JSON.stringify(trimmed).length < 2000);
+    }
 });
 
 test("a report is read back without its malformed and unknown records", () => {

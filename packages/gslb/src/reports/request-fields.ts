@@ -1,7 +1,12 @@
 import type { ConfigMap } from "@meridian/kube";
 import { parseBoolean } from "@meridian/runtime";
+import { identity } from "../cache/cache-transforms.ts";
 import { canonicalName } from "../names/dns-name.ts";
+import { drainBytesMax, requestBytesMax } from "../protocol/cluster-report.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
+import { groupBy } from "../text/group-by.ts";
+import { shortText } from "../text/short-text.ts";
 
 /** The kinds of ConfigMap with which people steer traffic, and how messages name one and its effect on all hosts. */
 const wording = {
@@ -11,6 +16,10 @@ const wording = {
 
 const hostsMax = 100;
 const shownLengthMax = 80;
+/** More than any request has fields, so one with too many keys stays invalid. */
+const cachedKeysMax = 10;
+/** More than a valid host or geo tag, and than the part of a reason that is shown. */
+const cachedLengthMax = 300;
 
 /** Whether a ConfigMap has the label with any value but `false`, and is not being deleted. */
 export function hasRequestLabel({ metadata }: ConfigMap, label: string): boolean {
@@ -41,18 +50,50 @@ export function readHosts(
 ): { readonly hosts?: readonly string[]; readonly problem?: string } {
   if (text === undefined) return {};
   const { noun, all } = wording[kind];
-  const hosts = distinctHosts(text.split(/[\s,[\]"']+/).filter((item) => item !== "" && item !== "-"));
+  const bytesMax = kind === "drain" ? drainBytesMax : requestBytesMax;
+  const hosts = distinctHosts(listItems(text));
   if (hosts.length === 0)
     return { problem: `data.hosts is empty; list at least one host, or remove the field to ${all}` };
   if (hosts.length > hostsMax)
     return {
-      problem: `data.hosts lists ${hosts.length} hosts (the limit is ${hostsMax}); split the ${noun}, or remove the field to ${all}`,
+      problem: `data.hosts lists more than ${hostsMax} hosts; remove the field to ${all}, or split the ${noun} if the parts fit the total limit of ${bytesMax} bytes (about ${bytesMax / 40} hosts)`,
     };
   const invalid = hosts.find((host) => balancedHostProblem(host) !== undefined);
   if (invalid === undefined) return { hosts };
   return {
     problem: `data.hosts contains ${shown(invalid)}; list host names of at most 240 characters without a scheme, port or path, separated by commas`,
   };
+}
+
+function listItems(text: string): readonly string[] {
+  return text.split(/[\s,[\]"']+/).filter((item) => item !== "" && item !== "-");
+}
+
+/** Keeps only what the operator reads. The result is accepted or refused as the whole object is. Never write it back. */
+export function trimRequest({ apiVersion, kind, metadata, data = {} }: ConfigMap, label: string): ConfigMap {
+  const { labels = {}, annotations = {}, deletionTimestamp } = metadata;
+  const fields = Object.entries(data).slice(0, cachedKeysMax);
+  return {
+    apiVersion,
+    kind,
+    metadata: {
+      ...identity(metadata),
+      ...omitUndefined({ deletionTimestamp }),
+      labels: Object.fromEntries(Object.entries(labels).filter(([key]) => key === label)),
+      annotations: Object.fromEntries(
+        Object.entries(annotations).filter(([key]) => key.startsWith("meridian/")),
+      ),
+    },
+    data: Object.fromEntries(fields.map(([key, text]) => [key, trimField(key.toLowerCase(), text)])),
+  };
+}
+
+function trimField(field: string, text: string): string {
+  // A valid time can have any length.
+  if (field === "until") return text;
+  if (field !== "hosts") return shortText(text.trim(), cachedLengthMax);
+  const spellings = groupBy(listItems(text), canonicalName).slice(0, hostsMax + 1);
+  return spellings.map(([host]) => shortText(host, cachedLengthMax)).join();
 }
 
 export function distinctHosts(hosts: readonly string[]): readonly string[] {
@@ -66,6 +107,11 @@ export function shown(text: string): string {
 
 /** Sorts by creation time, which has whole seconds, and then by name. An object that is not yet stored is the newest. */
 export function oldestFirst(objects: readonly ConfigMap[]): readonly ConfigMap[] {
-  const age = ({ metadata }: ConfigMap): string => `${metadata.creationTimestamp ?? "new"} ${metadata.name}`;
-  return objects.toSorted((a, b) => (age(a) < age(b) ? -1 : 1));
+  return objects
+    .map((object) => ({
+      object,
+      age: `${object.metadata.creationTimestamp ?? "new"} ${object.metadata.name}`,
+    }))
+    .sort((a, b) => (a.age < b.age ? -1 : 1))
+    .map(({ object }) => object);
 }
