@@ -24,7 +24,7 @@ import { MeridianError } from "../meridian-error.ts";
 import { checkNameServerDrain } from "./drain-name-server.ts";
 import {
   drainsElsewhere,
-  isActive,
+  drainsInForce,
   overlapping,
   placeOf,
   storedDrains,
@@ -48,6 +48,8 @@ interface Gradual {
   readonly overMs?: number | undefined;
 }
 
+const listedDrainsMax = 3;
+
 /** Stores a drain, in the drained cluster if possible. Each host gets its own object, and so its own expiry. */
 export async function drain(
   {
@@ -65,8 +67,14 @@ export async function drain(
   const { client, namespace } = store;
   const scopes = hosts?.map((host) => [host]) ?? [undefined];
   const author = { by: await userOf(client), since: now };
+  const inForce = drainsInForce(fleet, now);
+  const elsewhere = drainsElsewhere(fleet);
+  const steps = [
+    ...inForce.map((each) => ({ ...each, share: moveStep(each.object, each.spec.until, now).share })),
+    ...elsewhere,
+  ];
   const moves = scopes.map((scope) => {
-    const share = overMs === undefined ? 0 : currentShare(cluster, scope?.[0], session);
+    const share = overMs === undefined ? 0 : currentShare(steps, { cluster, hosts: scope ?? [] }, now);
     return share === 0 ? {} : { drainMs: overMs, startShare: share === 100 ? undefined : share };
   });
   const objects = scopes.map((scope, index) =>
@@ -79,7 +87,6 @@ export async function drain(
     ),
   );
   checkAccepted(objects, store, session);
-  const inForce = storedDrains(fleet).filter((each) => isInForce(each, now));
   const drains = inForce.map(({ spec }) => ({ geoTag: spec.cluster, hosts: spec.hosts }));
   const effect = nameServer
     ? checkNameServerDrain(cluster, fleet.stores, { stored: drains, isStrict })
@@ -125,15 +132,12 @@ export async function drain(
       `warning: this drain cannot be removed while ${store.geoTag}, which stores it, is down; drain again with --for to give it an expiry`,
     );
 
-  const others: FoundDrain[] = [...drainsElsewhere(fleet)];
-  for (const stored of storedDrains(fleet)) {
-    if (!hasName(objects, stored.object)) others.push(stored);
-    // An earlier drain went through another cluster, and would keep its old expiry.
-    else if (stored.store !== store) await remove(stored, session);
-  }
-  for (const other of overlapping(others, request, now))
-    if ((other.spec.until ?? Infinity) > (until ?? Infinity))
-      terminal.printError(`warning: ${stillDrained(other)}`);
+  // An earlier drain went through another cluster, and would keep its old expiry.
+  for (const stored of storedDrains(fleet))
+    if (stored.store !== store && hasName(objects, stored.object)) await remove(stored, session);
+  const others = [...elsewhere, ...inForce.filter(({ object }) => !hasName(objects, object))];
+  for (const text of stillDrained(overlapping(others, request, until ?? Infinity)))
+    terminal.printError(`warning: ${text}`);
   const { peersWithoutDrains = [] } = store.state ?? {};
   if (peersWithoutDrains.length > 0)
     terminal.printError(`warning: ${ignoredDrainText(cluster, peersWithoutDrains)}`);
@@ -158,13 +162,14 @@ export async function undrain(
   // The drain of a cluster that has left the fleet can still be removed.
   const cluster = stored.length > 0 ? scope.cluster : knownCluster(scope.cluster, fleet);
   firstStore(fleet);
-  const wider = stored.filter(({ spec }) => hosts !== undefined && spec.hosts === undefined);
+  const inForce = new Set(drainsInForce(fleet, now).map(({ object }) => object));
+  const isWider = ({ spec }: StoredDrain): boolean => hosts !== undefined && spec.hosts === undefined;
   const changes = stored
-    .filter((candidate) => !wider.includes(candidate))
+    .filter((each) => !isWider(each))
     .map((each) => ({
       each,
       kept: hosts === undefined ? [] : (each.spec.hosts ?? []).filter((host) => !hosts.includes(host)),
-      isGradual: overMs !== undefined && isInForce(each, now),
+      isGradual: overMs !== undefined && inForce.has(each.object),
     }));
   for (const { each, kept, isGradual } of changes)
     if (isGradual && kept.length > 0)
@@ -183,13 +188,13 @@ export async function undrain(
     session,
   );
 
-  const widerActive = overlapping(wider, scope, now);
+  const widerActive = stored.filter((each) => isWider(each) && inForce.has(each.object));
   const elsewhere = overlapping(drainsElsewhere(fleet), scope, now);
-  for (const each of widerActive)
-    terminal.printError(`meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" without --host`);
-  for (const each of elsewhere)
+  for (const text of stillDrained(widerActive))
+    terminal.printError(`meridian: ${text}; run "meridian undrain ${cluster}" without --host`);
+  for (const text of stillDrained(elsewhere))
     terminal.printError(
-      `meridian: ${stillDrained(each)}; run "meridian undrain ${cluster}" against that cluster, whose API server must be reachable`,
+      `meridian: ${text}; run "meridian undrain ${cluster}" against that cluster, whose API server must be reachable`,
     );
   for (const name of fleet.unreachable)
     terminal.printError(
@@ -230,24 +235,8 @@ async function endGradually(
 }
 
 /** The percentage of its usual traffic that the drains leave a cluster for one host, or for the hosts that none names. */
-function currentShare(cluster: string, host: string | undefined, { fleet, now }: DrainSession): number {
-  const stored = storedDrains(fleet)
-    .filter((each) => isInForce(each, now))
-    .map((each) => ({ ...each, share: moveStep(each.object, each.spec.until, now).share }));
-  const drains = overlapping(
-    [...stored, ...drainsElsewhere(fleet)],
-    { cluster, hosts: host === undefined ? [] : [host] },
-    now,
-  );
-  return Math.min(100, ...drains.map(({ share = 0 }) => share));
-}
-
-function isInForce(drain: StoredDrain, now: number): boolean {
-  const { state, objects } = drain.store;
-  if (state === undefined) return isActive(drain, now);
-  return localDrains(objects, { ...state, now }).some(
-    (each) => each.object === drain.object && each.state === "active",
-  );
+function currentShare(drains: readonly FoundDrain[], scope: DrainScope, now: number): number {
+  return Math.min(100, ...overlapping(drains, scope, now).map(({ share = 0 }) => share));
 }
 
 /** Names the clusters that run 0.2.0, which has drains but neither failback requests nor gradual moves. */
@@ -297,9 +286,15 @@ function checkAccepted(
     );
     return;
   }
-  const kept = store.objects.filter((object) => !hasName(objects, object));
-  for (const local of localDrains([...kept, ...objects], { ...state, now }))
-    if (local.state === "refused" && objects.includes(local.object))
+  const stored = new Map(store.objects.map((object) => [object.metadata.name, object]));
+  // A replaced drain keeps its creation time, and so its place within the size limit.
+  const desired = objects.map((object) => {
+    const { creationTimestamp } = stored.get(object.metadata.name)?.metadata ?? {};
+    return { ...object, metadata: { ...object.metadata, ...(creationTimestamp && { creationTimestamp }) } };
+  });
+  for (const object of desired) stored.set(object.metadata.name, object);
+  for (const local of localDrains([...stored.values()], { ...state, now }))
+    if (local.state === "refused" && desired.includes(local.object))
       throw new MeridianError("RequestFailed", `the drain would have no effect: ${local.problem}`);
 }
 
@@ -331,8 +326,13 @@ async function narrow(
   terminal.print(`Updated ${place}, which still drains ${hostsText(hosts)}.`);
 }
 
-function stillDrained({ spec: { cluster, hosts, until }, place }: FoundDrain): string {
-  return `${cluster} stays drained for ${hostsText(hosts)} until ${untilText(until)}, because of ${place}`;
+/** One message for each of the first few drains. The last message counts the rest. */
+function stillDrained(drains: readonly FoundDrain[]): readonly string[] {
+  const rest = drains.length - listedDrainsMax;
+  return drains.slice(0, listedDrainsMax).map(({ spec: { cluster, hosts, until }, place }, index) => {
+    const more = rest > 0 && index === listedDrainsMax - 1 ? ` ("meridian status" lists ${rest} more)` : "";
+    return `${cluster} stays drained for ${hostsText(hosts)} until ${untilText(until)}, because of ${place}${more}`;
+  });
 }
 
 /** Prints nothing if the DNSEndpoints cannot be listed, because draining must not need that permission. */

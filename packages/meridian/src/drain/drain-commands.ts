@@ -12,7 +12,7 @@ import { openClusters, type OpenedClusters } from "../clusters/open-clusters.ts"
 import { drain, knownCluster, undrain, type DrainSession } from "./drain-actions.ts";
 import { guardDrain, viewOrReason } from "./drain-guard.ts";
 import { expiryOf, readDuration, readScope } from "./drain-options.ts";
-import { isActive, overlapping, storedDrains } from "./drain-store.ts";
+import { drainsInForce, overlapping, storedDrains } from "./drain-store.ts";
 import { waitForMove, type StoredChange } from "./drain-wait.ts";
 import { dryRun } from "./dry-run.ts";
 import { actOnDrains } from "./open-drain-fleet.ts";
@@ -115,9 +115,7 @@ export const drainCommand: Command = {
       actOnDrains(runtime.clock, opened, async (fleet) => {
         const cluster = knownCluster(scope.cluster, fleet);
         const view = await reading;
-        const stored = storedDrains(fleet).flatMap((each) =>
-          isActive(each, runtime.clock.now()) ? each.spec : [],
-        );
+        const stored = drainsInForce(fleet, runtime.clock.now()).map(({ spec }) => spec);
         const preview = typeof view === "string" ? view : view.preview({ ...change, stored });
         const distinct = withoutRepeats(out);
         await guardDrain(preview, { ...guard, printError: distinct.printError });

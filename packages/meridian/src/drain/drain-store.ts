@@ -4,6 +4,7 @@ import {
   drainLabel,
   fleetStateName,
   isDrainConfigMap,
+  localDrains,
   parseClusterState,
   parseDrain,
   parseFleetState,
@@ -92,6 +93,15 @@ export function storedDrains({ stores }: DrainFleet): readonly StoredDrain[] {
       return spec === undefined ? [] : [{ spec, store, object, place: placeOf(store, object) }];
     }),
   );
+}
+
+/** The stored drains that are neither expired nor refused. */
+export function drainsInForce(fleet: DrainFleet, now: number): readonly StoredDrain[] {
+  const evaluated = fleet.stores.flatMap(({ state, objects }) =>
+    state === undefined ? [] : localDrains(objects, { ...state, now }),
+  );
+  const refused = new Set(evaluated.flatMap(({ state, object }) => (state === "refused" ? object : [])));
+  return storedDrains(fleet).filter((each) => isActive(each, now) && !refused.has(each.object));
 }
 
 /** The drains that operators have learned from clusters that are not among the stores. */

@@ -1,7 +1,9 @@
 import { formatTime } from "@meridian/kube";
 
+const listedHostsMax = 3;
+
 export function hostsText(hosts: readonly string[] | undefined): string {
-  return hosts?.join(", ") ?? "all hosts";
+  return hosts === undefined ? "all hosts" : sampleText(hosts.slice(0, listedHostsMax), hosts.length);
 }
 
 export function untilText(until: number | undefined): string {

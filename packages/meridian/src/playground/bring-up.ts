@@ -2,7 +2,7 @@ import { DnsClient } from "@meridian/dns";
 import { isSameTag } from "@meridian/gslb/decide";
 import type { Runtime } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
-import { isActive, storedDrains } from "../drain/drain-store.ts";
+import { drainsInForce } from "../drain/drain-store.ts";
 import { readPlaygroundDrains } from "../drain/open-drain-fleet.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { createMissing } from "./create-missing.ts";
@@ -112,8 +112,8 @@ async function expectedAddresses(
 ): Promise<readonly string[]> {
   const file = fleet.describe();
   const stores = await readPlaygroundDrains(runtime, file);
-  const drains = storedDrains(stores).filter(
-    (drain) => isActive(drain, runtime.clock.now()) && (drain.spec.hosts?.includes(checkedHost) ?? true),
+  const drains = drainsInForce(stores, runtime.clock.now()).filter(
+    ({ spec }) => spec.hosts?.includes(checkedHost) ?? true,
   );
   return file.clusters
     .filter(({ geoTag }) => !drains.some(({ spec }) => isSameTag(spec.cluster, geoTag)))
