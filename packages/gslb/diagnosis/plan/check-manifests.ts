@@ -15,6 +15,7 @@ import type { Drain } from "../../src/decide/traffic/traffic-state.ts";
 import { annotatedIngress } from "../../src/ingresses/annotated-ingress.ts";
 import { canonicalName } from "../../src/names/dns-name.ts";
 import { reconciledAnnotations, unknownAnnotations } from "../../src/policy/known-annotations.ts";
+import { drainAdmission, drainLimitProblem } from "../../src/protocol/cluster-report.ts";
 import { balancedHostProblem } from "../../src/protocol/local-targets-name.ts";
 import { exposedAddresses } from "../../src/references/addresses/exposed-addresses.ts";
 import { addressesFrom } from "../../src/references/kinds/reference-kind.ts";
@@ -53,8 +54,12 @@ export interface CheckedManifests {
 const definitions = [gslbDefinition, legacyGslbDefinition];
 const schemas = new Map<string, CompiledSchema>();
 
-/** Validates Gslbs and annotations as the API server and the operator would, without a cluster. */
-export function checkManifests(manifests: readonly PlanManifest[]): CheckedManifests {
+/**
+ * Validates Gslbs and annotations as the API server and the operator would, without a cluster.
+ *
+ * @param now wall-clock milliseconds. Drains that have expired by then do not count toward the size limit.
+ */
+export function checkManifests(manifests: readonly PlanManifest[], now = 0): CheckedManifests {
   const findings: ManifestFinding[] = [];
   const gslbs = new Map<string, ManifestGslb>();
   const report = (
@@ -103,6 +108,9 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     report(source, "error", [...new Set([...settingProblems(gslb), ...tooComplex]), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
+  const admit = drainAdmission();
+  // Files for several clusters may repeat a ConfigMap, which each cluster stores once.
+  const admitted = new Map<string, boolean>();
   const drains = manifests.flatMap((source): CheckedManifests["drains"] => {
     const object = source.object as ConfigMap;
     if (!isOfKind(object, configMapType) || !isDrainConfigMap(object)) return [];
@@ -116,7 +124,17 @@ export function checkManifests(manifests: readonly PlanManifest[]): CheckedManif
     ]);
     if (spec === undefined) return [];
     const { cluster: geoTag, hosts, until } = spec;
-    return [{ geoTag, hosts, until, nameServer, move, source: `ConfigMap ${objectKey(object.metadata)}` }];
+    const drain = {
+      geoTag,
+      hosts,
+      until,
+      nameServer,
+      move,
+      source: `ConfigMap ${objectKey(object.metadata)}`,
+    };
+    if ((until ?? Infinity) <= now || getOrInsert(admitted, drain.source, () => admit(drain))) return [drain];
+    report(source, "error", [drainLimitProblem(drain)]);
+    return [];
   });
   return { findings, gslbs, rejected: given.length - accepted.length, drains };
 }

@@ -39,7 +39,7 @@ export async function planManifests(
   request: PlanRequest,
   { clusters, facts, hosts: served, clock }: PlannedFleet,
 ): Promise<ManifestPlan> {
-  const checked = checkManifests(request.manifests);
+  const checked = checkManifests(request.manifests, clock.now());
   const geoTags = facts.clusters.map(({ name }) => name);
   const targets = clusters.filter((cluster) => request.applyTo?.includes(cluster.facts.name) ?? true);
   const outlooks = await Promise.all(

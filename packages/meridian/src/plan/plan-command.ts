@@ -1,6 +1,6 @@
 import { readFleet, type ManifestPlan, type PlanManifest } from "@meridian/gslb";
 import { checkManifests } from "@meridian/gslb/internal/commands";
-import { silentLogger } from "@meridian/runtime";
+import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandSummaries } from "../cli/command-summaries.ts";
 import { lastText, type Command, type Invocation } from "../cli/command.ts";
@@ -100,11 +100,12 @@ export const planCommand: Command = {
         "BadFile",
         `--filename ${paths.join(", ")}: no Kubernetes objects found; check the path, or the command that renders them`,
       );
-    const checked = checkManifests(manifests);
+    const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+    const checked = checkManifests(manifests, runtime.clock.now());
     const plan =
       destination === undefined
         ? { clusters: [], findings: checked.findings, hosts: [], policyDifferences: [], warnings: [] }
-        : await compare(manifests, { invocation, destination, terminal });
+        : await compare(manifests, { runtime, invocation, destination, terminal });
     const report = planReport(
       { ...plan, findings: [...findings, ...plan.findings] },
       checked.gslbs.size + checked.rejected,
@@ -120,12 +121,17 @@ export const planCommand: Command = {
 async function compare(
   manifests: readonly PlanManifest[],
   {
+    runtime,
     invocation,
     destination,
     terminal,
-  }: { readonly invocation: Invocation; readonly destination: Destination; readonly terminal: Terminal },
+  }: {
+    readonly runtime: Runtime;
+    readonly invocation: Invocation;
+    readonly destination: Destination;
+    readonly terminal: Terminal;
+  },
 ): Promise<ManifestPlan> {
-  const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
   await using opened = await openClusters(runtime, destination, terminal);
   const view = await readFleet(runtime, clusterSources(opened));
   checkReadable(view);
