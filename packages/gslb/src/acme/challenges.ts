@@ -321,9 +321,10 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
     this.#isStale = false;
     const names: string[] = [];
     const hadRefusals = this.#hasRefusals();
-    for (const zone of this.#options.zones()) {
+    const zones = this.#options.zones();
+    for (const zone of zones) {
       const before = this.#zones.get(zone)?.published ?? new Map<string, readonly Challenge[]>();
-      const planned = this.#planZone(zone, index);
+      const planned = this.#planZone(zone, zones, index);
       this.#zones.set(zone, planned);
       for (const name of changedKeys(before, planned.published)) {
         getOrInsert(this.#unpublished, zone, () => new Set<string>()).add(name);
@@ -343,9 +344,8 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
   }
 
   /** Checks the admitted values again, because their DNSEndpoints may still wait to be screened. */
-  #planZone(zone: string, index: RecordIndex): PlannedZone {
+  #planZone(zone: string, zones: readonly string[], index: RecordIndex): PlannedZone {
     const { geoTag, owners, peers } = this.#options;
-    const zones = this.#options.zones();
     const isOfZone = ({ name }: Challenge): boolean => servedZoneOf(name, zones) === zone;
     const ofPeers = peers.of(zone).filter(isOfZone);
     const challenges = [...[...this.#admitted.values()].flat().filter(isOfZone), ...ofPeers];

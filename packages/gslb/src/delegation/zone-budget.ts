@@ -7,9 +7,8 @@ import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { isDelegationOf } from "./configured-zones.ts";
 import { delegatedPairs } from "./delegated-zones-annotation.ts";
 
-/** The peak memory of a zone without hosts, and of each peer's session and transferred zone for it. */
-const zoneBytes = 384 * 1024;
-const peerBytes = 32 * 1024;
+/** The peak memory of a zone without hosts. Publishing it to peers doubles that, and each peer adds its session. */
+const zoneBytes = { alone: 384 * 1024, withPeers: 768 * 1024, perPeer: 32 * 1024 };
 
 interface Candidate {
   readonly name: string;
@@ -37,7 +36,8 @@ export class ZoneBudget {
   ) {
     this.#log = log;
     this.#configured = configured;
-    this.#bytesPerZone = zoneBytes + peerBytes * peerCount;
+    this.#bytesPerZone =
+      peerCount === 0 ? zoneBytes.alone : zoneBytes.withPeers + zoneBytes.perPeer * peerCount;
     this.#limitBytes = usableBytesOf(memoryBytes);
   }
 

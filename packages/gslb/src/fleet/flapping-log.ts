@@ -4,8 +4,8 @@ import type { TrafficTracker } from "./traffic-tracker.ts";
 /** Logs each cluster that starts or stops flapping. */
 export function logFlapping(fleet: TrafficTracker, log: Logger): void {
   const logged = new Map<string, readonly string[]>();
-  fleet.on("refresh", () => {
-    for (const [zone, { state, peers }] of fleet.zones) {
+  fleet.on("refresh", (zones) => {
+    for (const [zone, { state, peers }] of zones) {
       const before = logged.get(zone) ?? [];
       for (const geoTag of new Set([...before, ...state.flapping])) {
         const isPeer = peers.some((peer) => peer.geoTag === geoTag);

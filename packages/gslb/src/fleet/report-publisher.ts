@@ -29,7 +29,7 @@ export class ReportPublisher {
   constructor(options: ReportPublisherOptions) {
     this.#options = options;
     const { fleet, servedZones, hostStates } = options;
-    fleet.on("refresh", () => this.#publishCluster());
+    fleet.on("refresh", (zones) => this.#publishCluster(zones));
     hostStates.on("report", (host, text) => this.#publishHost(host, text));
     servedZones.on("remove", () => this.#published.clear());
     servedZones.on("change", () => {
@@ -37,9 +37,9 @@ export class ReportPublisher {
     });
   }
 
-  #publishCluster(): void {
-    const { fleet, peers, reports, publisher } = this.#options;
-    for (const [zone, { reported: drains, standing, state }] of fleet.zones) {
+  #publishCluster(zones: TrafficTracker["zones"]): void {
+    const { peers, reports, publisher } = this.#options;
+    for (const [zone, { reported: drains, standing, state }] of zones) {
       const records = reportRecords({
         drains,
         legacyOutages: standing?.legacyOutages ?? [],

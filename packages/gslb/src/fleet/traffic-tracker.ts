@@ -44,8 +44,8 @@ interface TrafficTrackerEvents {
   change: [zone: string, hosts: ReadonlySet<string> | "all"];
   /** The result of `of` has changed in a way that affects the hosts with a failback delay. */
   failbackChange: [];
-  /** `zones` and `local` have been recomputed, and may be unchanged. */
-  refresh: [];
+  /** `local` and the entries of `zones` in the argument have been recomputed, and may be unchanged. */
+  refresh: [zones: ReadonlyMap<string, ZoneStatus>];
 }
 
 /** Combines local drains, peer reports and the standings into each zone's `TrafficState`. */
@@ -55,6 +55,8 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
   readonly #expiry: WallClockTimer;
   #zones: ReadonlyMap<string, ZoneStatus> = new Map();
   #local: readonly LocalDrain[] = [];
+  /** When the next drain or damping of any zone ends or moves on, in wall-clock milliseconds. */
+  #nextChangeAt = Infinity;
 
   constructor(clock: Clock, options: TrafficTrackerOptions) {
     super();
@@ -64,13 +66,13 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     const refresh = (): void => this.refresh();
     this.#expiry = new WallClockTimer(clock, tasks.signal, refresh);
     watcher.on("change", refresh);
-    reports.on("change", refresh);
+    reports.on("change", (zone) => this.refresh(zone));
     members.on("change", refresh);
     servedZones.on("change", refresh);
-    standings.on("change", refresh);
-    peers.on("reachabilityChange", refresh);
-    peers.on("authenticated", refresh);
-    peers.on("declaredHostsChange", refresh);
+    standings.on("change", (zone) => this.refresh(zone));
+    peers.on("reachabilityChange", ({ zone }) => this.refresh(zone));
+    peers.on("authenticated", ({ zone }) => this.refresh(zone));
+    peers.on("declaredHostsChange", (zone) => this.refresh(zone));
   }
 
   of(zone: string): TrafficState {
@@ -104,26 +106,33 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     return [...new Set(older.map(({ geoTag }) => geoTag))].sort();
   }
 
-  refresh(): void {
+  /** @param only the zone of an event. A lost peer causes one for each zone, so each must not recompute them all. */
+  refresh(only?: string): void {
     const { geoTag, watcher, peers, members, servedZones } = this.#options;
     const now = this.#clock.now();
     const hasPeerKey = peers.key !== undefined;
+    const localBefore = activeOf(this.#local);
     this.#local = localDrains(watcher.objects, { geoTag, geoTags: members.geoTags, hasPeerKey, now });
-    const local = this.#local.flatMap((each) => (each.state === "active" ? [each.drain] : []));
+    const local = activeOf(this.#local);
     const before = this.#zones;
-    const zones = servedZones.zones.map(canonicalName);
-    this.#zones = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
+    const isPartial =
+      only !== undefined && before.has(only) && now < this.#nextChangeAt && deepEqual(local, localBefore);
+    const zones = isPartial ? [only] : servedZones.zones.map(canonicalName);
+    const refreshed = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
+    this.#zones = isPartial ? new Map([...before, ...refreshed]) : refreshed;
 
     const drains = [...local, ...[...this.#zones.values()].flatMap(({ active }) => active)];
     const dampings = [...this.#zones.values()].flatMap(({ dampedUntil }) => [...dampedUntil.values()]);
-    this.#expiry.set([
+    const times = [
       ...drains.map(({ until = Infinity }) => until),
       ...this.#local.flatMap((each) => (each.state === "active" ? (each.nextAt ?? []) : [])),
       ...dampings.filter((until) => until > now),
-    ]);
-    for (const [zone, { state }] of this.#zones)
+    ];
+    this.#nextChangeAt = times.reduce((first, time) => Math.min(first, time), Infinity);
+    this.#expiry.set([this.#nextChangeAt]);
+    for (const [zone, { state }] of refreshed)
       this.#emitChanges(zone, before.get(zone)?.state ?? steadyTraffic, state);
-    this.emit("refresh");
+    this.emit("refresh", refreshed);
   }
 
   #statusOf(zone: string, local: readonly Drain[], now: number): ZoneStatus {
@@ -185,4 +194,8 @@ function legacyOutageEnd(self: string, peers: readonly PeerFacts[], now: number)
 function missingFrom(known: readonly Drain[], drains: readonly Drain[]): readonly Drain[] {
   const texts = new Set(known.map((drain) => JSON.stringify(drain)));
   return drains.filter((drain) => !texts.has(JSON.stringify(drain)));
+}
+
+function activeOf(local: readonly LocalDrain[]): readonly Drain[] {
+  return local.flatMap((each) => (each.state === "active" ? [each.drain] : []));
 }

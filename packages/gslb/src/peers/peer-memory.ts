@@ -4,6 +4,7 @@ import { counted } from "../text/phrases.ts";
 import { fixedLimitText } from "../text/stored-messages.ts";
 import { hostBytes, receivedBytes } from "./view-cost.ts";
 import type { TransferredView, ViewSize } from "./transferred-view.ts";
+import { groupBy } from "../text/group-by.ts";
 
 /** One transfer's part of the memory. */
 export interface Reception extends Disposable {
@@ -65,7 +66,8 @@ export class PeerMemory {
 
   /** The usage of the largest peer. One that does not fit is reported by its session. */
   get reading(): BudgetReading {
-    const sizes = [...this.#accounts].map((account) => this.#peerBytes(account, account.view().bytes));
+    const peers = groupBy([...this.#accounts], ({ geoTag }) => geoTag);
+    const sizes = peers.map(([account]) => this.#peerBytes(account, account.view().bytes));
     return { limitBytes: this.#limitBytes, usedBytes: Math.max(0, ...sizes), refused: [] };
   }
 

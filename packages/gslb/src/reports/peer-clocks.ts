@@ -31,7 +31,7 @@ const toleranceMs = 1_000;
 const agreementMs = 250;
 
 /** Estimates how far each peer's clock is ahead, so that the timers of a peer end at the same moment everywhere. */
-export class PeerClocks extends EventEmitter<{ change: [] }> {
+export class PeerClocks extends EventEmitter<{ change: [zone: string] }> {
   readonly #clock: Pick<Clock, "now" | "monotonicMs">;
   readonly #options: PeerClocksOptions;
   readonly #readings = new WeakMap<PeerSession, Reading>();
@@ -89,7 +89,7 @@ export class PeerClocks extends EventEmitter<{ change: [] }> {
       if (!agreesAgain && Math.abs(offsetMs - reading.offsetMs) <= toleranceMs) continue;
       // Adding 0 turns -0 into 0.
       this.#readings.set(session, { ...reading, offsetMs: 1000 * Math.round(offsetMs / 1000) + 0 });
-      this.emit("change");
+      this.emit("change", zone);
     }
   }
 }

@@ -45,7 +45,7 @@ interface ReportState {
 const confirmAfterMs = 500;
 
 /** Reads each peer's report from its transferred view, or queries it. The last one is kept while the peer is unreachable. */
-export class PeerReports extends EventEmitter<{ change: [] }> {
+export class PeerReports extends EventEmitter<{ change: [zone: string] }> {
   readonly #clock: Clock;
   readonly #options: PeerReportsOptions;
   readonly #states = new WeakMap<PeerSession, ReportState>();
@@ -57,12 +57,12 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
     this.#clock = clock;
     this.#options = options;
     const { peers, clocks, tasks } = options;
-    clocks.on("change", () => this.emit("change"));
+    clocks.on("change", (zone) => this.emit("change", zone));
     peers.on("metadataChange", (session) => {
       this.#readView(session);
       this.#adoptCopies(session.zone);
       // A peer's new copy may call for one from this cluster.
-      this.emit("change");
+      this.emit("change", session.zone);
     });
     peers.on("reachabilityChange", ({ zone }) => this.#adoptCopies(zone));
     // The first transfer from an older version changes no metadata.
@@ -117,7 +117,7 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
       for (const copy of this.#copiesOf(session)) {
         if (!isNewerCopy(copy, this.#ownCopy(session))) continue;
         this.#stateOf(session).adopted = copy;
-        this.emit("change");
+        this.emit("change", session.zone);
       }
     }
   }
@@ -184,7 +184,7 @@ export class PeerReports extends EventEmitter<{ change: [] }> {
     const state = this.#stateOf(session);
     const isChanged = state.adopted !== undefined || !deepEqual(report, state.report);
     Object.assign(state, { report, adopted: undefined, isMissing: false });
-    if (isChanged) this.emit("change");
+    if (isChanged) this.emit("change", session.zone);
     this.#received.wake();
   }
 

@@ -64,8 +64,13 @@ const dampedReportIntervalMs = 59_000;
 /** Longer than a peer reports an outage, so that one that is missing only briefly does not have it judged twice. */
 const removedPeerLifetimeMs = 600_000;
 
+interface StandingTrackerEvents {
+  /** The standing of this zone has changed, or of any zone. */
+  change: [zone: string | undefined];
+}
+
 /** Feeds what this replica observes to the rules in outages.ts and verdicts.ts, and stores their results. */
-export class StandingTracker extends EventEmitter<{ change: [] }> {
+export class StandingTracker extends EventEmitter<StandingTrackerEvents> {
   readonly #runtime: Pick<Runtime, "clock">;
   readonly #options: StandingTrackerOptions;
   readonly #clock: ProcessClock;
@@ -84,8 +89,8 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     this.#clock = new ProcessClock(runtime.clock);
     const { peers, reports, servedZones, failbackWatcher, store } = options;
     const update = (): void => this.#update();
-    peers.on("reachabilityChange", update);
-    reports.on("change", update);
+    peers.on("reachabilityChange", ({ zone }) => this.#update({ only: zone }));
+    reports.on("change", (zone) => this.#update({ only: zone }));
     servedZones.on("change", update);
     failbackWatcher.on("change", () => this.#update({ isChanged: true }));
     store.on("adopt", (kind) => kind === "cluster" && update());
@@ -132,27 +137,34 @@ export class StandingTracker extends EventEmitter<{ change: [] }> {
     }
   }
 
-  #update({ isChanged = false } = {}): void {
-    const { servedZones, failbackWatcher } = this.#options;
+  /** @param only the zone of an event. A lost peer causes one for each zone, so each must not update them all. */
+  #update({ isChanged = false, only }: { isChanged?: boolean; only?: string } = {}): void {
+    const { failbackWatcher } = this.#options;
     const time = this.#clock.read();
     // Drains expire by the wall clock, so a jump of it is a change.
     isChanged ||= time.driftMs !== this.#driftMs;
     this.#driftMs = time.driftMs;
     if (isChanged || this.#failbacks.length > 0)
       this.#failbacks = localFailbacks(failbackWatcher.objects, time.now + time.driftMs);
-    const zones = new Set(servedZones.zones.map(canonicalName));
-    for (const [zone, { probe }] of this.#zones) {
-      if (zones.has(zone)) continue;
-      probe.setNeeded(false);
-      this.#zones.delete(zone);
-    }
-    for (const zone of zones) {
+    const scope = !isChanged && only !== undefined && this.#zones.has(only) ? only : undefined;
+    for (const zone of scope === undefined ? this.#retainServedZones() : [scope]) {
       const tracked = this.#zones.get(zone) ?? this.#track(zone, time);
       const before = tracked.result;
       tracked.result = this.#step(zone, tracked, time);
       isChanged ||= !deepEqual(tracked.result, before);
     }
-    if (isChanged) this.emit("change");
+    if (isChanged) this.emit("change", scope);
+  }
+
+  /** Forgets the zones that are no longer served. @returns the served ones */
+  #retainServedZones(): ReadonlySet<string> {
+    const zones = new Set(this.#options.servedZones.zones.map(canonicalName));
+    for (const [zone, { probe }] of this.#zones) {
+      if (zones.has(zone)) continue;
+      probe.setNeeded(false);
+      this.#zones.delete(zone);
+    }
+    return zones;
   }
 
   #track(zone: string, { now }: ProcessTime): TrackedZone {
