@@ -256,7 +256,7 @@ test("a host that no reachable cluster knows is reported with the known hosts", 
   );
   assert.equal(unknownText([knowing([])]), "host x.example not found in any cluster; no Gslb has a host yet");
   assert.equal(
-    unknownText([knowing([..."abcdefghijk"])]),
+    unknownText([knowing("abcdefghijk".split(""))]),
     'host x.example not found in any cluster; known hosts: a, b, c, d, e, f, g, h, i, j and others, which "meridian hosts" lists',
   );
 });
