@@ -8,6 +8,10 @@ export interface Disk {
   read(path: string): Promise<Uint8Array | undefined>;
   /** Replaces a file atomically: a crash leaves the old or the new content. Durable when it resolves. */
   replace(path: string, content: Uint8Array, options?: DiskReplaceOptions): Promise<void>;
+  /** Like `replace`, for content that is too large to hold in memory. `chunks` must not use the same file. */
+  replaceInChunks?(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Opens a file that is too large to hold in memory. Returns `undefined` if it does not exist. */
+  openReader?(path: string): Promise<DiskReader | undefined>;
   /** Opens a file for appending, creating it (and its folders) if it is absent. */
   openLog(path: string, options?: DiskLogOptions): Promise<DiskLog>;
   /** Removes a file if it exists. Durable when it resolves. */
@@ -30,6 +34,14 @@ export interface DiskLogOptions {
    * count as content when the log is reopened. Default false.
    */
   readonly durableAppends?: boolean;
+}
+
+/** A file that is open for reading. Replacing the file does not affect it. */
+export interface DiskReader extends AsyncDisposable {
+  /** Size in bytes when the file was opened. */
+  readonly sizeBytes: number;
+  /** Returns `length` bytes from the offset `at`, or fewer at the end of the file. */
+  read(at: number, length: number): Promise<Uint8Array>;
 }
 
 /** An append-only file. */

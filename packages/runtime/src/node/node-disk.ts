@@ -1,9 +1,19 @@
 import { constants } from "node:fs";
-import { type FileHandle, mkdir, open, readFile, readdir, rename, rm, stat } from "node:fs/promises";
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readFile,
+  readdir,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { checkPath, PathQueue } from "../disk-paths.ts";
-import type { Disk, DiskLog, DiskLogOptions, DiskReplaceOptions } from "../disk.ts";
+import type { Disk, DiskLog, DiskLogOptions, DiskReader, DiskReplaceOptions } from "../disk.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
 
 /** Suffix of the temporary file of a `replace`. `list` hides any that a crash left behind. */
@@ -23,18 +33,37 @@ export class NodeDisk implements Disk {
   }
 
   async read(path: string): Promise<Uint8Array | undefined> {
+    return this.#inOrder(path, (file) => readFile(file).then(plainBytes, undefinedIfAbsent));
+  }
+
+  async openReader(path: string): Promise<DiskReader | undefined> {
     return this.#inOrder(path, async (file) => {
-      try {
-        return plainBytes(await readFile(file));
-      } catch (error) {
-        if (isAbsent(error)) return undefined;
-        throw error;
-      }
+      const handle = await open(file).catch(undefinedIfAbsent);
+      if (handle === undefined) return undefined;
+      const { size } = await handle.stat();
+      return {
+        sizeBytes: size,
+        async read(at, length) {
+          const bytes = new Uint8Array(Math.min(length, size - at));
+          let filled = 0;
+          for (let count = -1; count !== 0 && filled < bytes.length; filled += count)
+            count = (await handle.read(bytes, filled, bytes.length - filled, at + filled)).bytesRead;
+          return bytes.subarray(0, filled);
+        },
+        [Symbol.asyncDispose]: () => handle.close(),
+      };
     });
   }
 
   async replace(path: string, content: Uint8Array, { mode }: DiskReplaceOptions = {}): Promise<void> {
-    const copy = copyBytes(content);
+    return this.#replace(path, copyBytes(content), mode);
+  }
+
+  async replaceInChunks(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    return this.#replace(path, chunks);
+  }
+
+  #replace(path: string, content: Uint8Array | AsyncIterable<Uint8Array>, mode?: number): Promise<void> {
     return this.#inOrder(path, async (file) => {
       await makeFolder(dirname(file));
       const unfinished = file + unfinishedSuffix;
@@ -42,7 +71,7 @@ export class NodeDisk implements Disk {
       try {
         // A file that a crash left behind keeps its old mode.
         if (mode !== undefined) await handle.chmod(mode);
-        await handle.writeFile(copy);
+        await writeFile(handle, content);
         await handle.sync();
       } finally {
         await handle.close();
@@ -230,6 +259,11 @@ async function exists(path: string): Promise<boolean> {
     () => true,
     () => false,
   );
+}
+
+function undefinedIfAbsent(error: unknown): undefined {
+  if (isAbsent(error)) return undefined;
+  throw error;
 }
 
 function isAbsent(error: unknown): boolean {
