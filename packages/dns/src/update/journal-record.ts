@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import type { Disk, DiskReader } from "@meridian/runtime";
 import { equalOctets, OctetReader, OctetWriter } from "../message/octets.ts";
 
 /** `MUJ1` in ASCII. It starts every record, so that intact records can be found after corruption. */
@@ -6,6 +7,7 @@ const mark = Uint8Array.of(0x4d, 0x55, 0x4a, 0x31);
 const checksumBytes = 8;
 /** Mark, length, checksum. */
 const headerBytes = mark.length + 4 + checksumBytes;
+const windowBytes = 256 * 1024;
 
 export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   const writer = new OctetWriter(headerBytes + payload.length);
@@ -16,8 +18,38 @@ export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   return writer.take();
 }
 
+/** A missing journal is empty. A disk without `openReader` reads the whole file. */
+export async function openJournalReader(disk: Disk, path: string): Promise<DiskReader> {
+  const reader = await disk.openReader?.(path);
+  if (reader !== undefined) return reader;
+  const bytes = (await disk.read(path)) ?? new Uint8Array();
+  return {
+    sizeBytes: bytes.length,
+    read: async (at, length) => bytes.subarray(at, at + length),
+    [Symbol.asyncDispose]: async () => {},
+  };
+}
+
+/** Passes each intact record and its offset to `take`, with only a part of the file in memory. */
+export async function scanJournal(
+  reader: DiskReader,
+  take: (payload: Uint8Array, at: number) => Promise<void> | void,
+): Promise<{ readonly wholeOctets: number; readonly tornOctets: number; readonly isCorrupt: boolean }> {
+  for (let start = 0, length = windowBytes; ;) {
+    const bytes = await reader.read(start, length);
+    const records = new JournalRecords(bytes);
+    for (let at = 0, payload; (payload = records.next()) !== undefined; at = records.wholeOctets)
+      await take(payload, start + at);
+    start += records.wholeOctets;
+    if (bytes.length < length)
+      return { wholeOctets: start, tornOctets: records.tornOctets, isCorrupt: records.isCorrupt };
+    // The next record is larger than the window, or it is invalid and the rest of the file shows why.
+    length = records.wholeOctets === 0 ? 2 * length : windowBytes;
+  }
+}
+
 /** Reads a journal's records in order, stopping at the first incomplete or corrupt one. */
-export class JournalRecords {
+class JournalRecords {
   readonly #bytes: Uint8Array;
   #wholeOctets = 0;
 

@@ -1,11 +1,11 @@
 import type { Clock, Disk, Logger } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
-import type { RecordSet } from "../zone/record-set.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
-import { decodeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
-import { JournalRecords } from "./journal-record.ts";
-import type { UpdateOutcome } from "./replay-cache.ts";
+import { decodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
+import { openJournalReader, scanJournal } from "./journal-record.ts";
+import { JournaledOwners } from "./journaled-owners.ts";
+import { seenMax, type UpdateOutcome } from "./replay-cache.ts";
 
 export interface ReplayOptions {
   readonly path: string;
@@ -19,7 +19,8 @@ export interface JournalContent {
   /** Size of a torn final write, which was never acknowledged. */
   readonly tornOctets: number;
   /** The owners that the journal changes. A journal without changes is valid for any version of the zone file. */
-  readonly owners: ReadonlySet<string>;
+  readonly owners: JournaledOwners;
+  readonly largestChangeBytes: number;
   readonly hasChanges: boolean;
   readonly seen: readonly UpdateOutcome[];
 }
@@ -38,7 +39,7 @@ export async function replayJournal(
   { disk, clock, log }: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
   { path, zone, signal }: ReplayOptions,
 ): Promise<JournalContent> {
-  const bytes = (await disk.read(path)) ?? new Uint8Array();
+  await using reader = await openJournalReader(disk, path);
   const slices = new WorkSlices(clock);
   let loggedMs = clock.monotonicMs();
   const yieldAndLog = async (progress: () => Readonly<Record<string, number>>): Promise<void> => {
@@ -52,38 +53,45 @@ export async function replayJournal(
   };
 
   signal?.throwIfAborted();
-  const records = new JournalRecords(bytes);
   const changes = new Changes({ path, zone });
-  for (let at = 0; ; at = records.wholeOctets) {
-    const payload = records.next();
-    if (payload === undefined) break;
+  const { wholeOctets, tornOctets, isCorrupt } = await scanJournal(reader, (payload, at) => {
     changes.take(payload, at);
-    await yieldAndLog(() => ({ octetsRead: records.wholeOctets, ofOctets: bytes.length }));
-  }
-  const { wholeOctets, tornOctets } = records;
-  if (tornOctets > 0 && records.isCorrupt) {
+    return yieldAndLog(() => ({ octetsRead: at, ofOctets: reader.sizeBytes }));
+  });
+  if (isCorrupt) {
     throw new DnsError(
       "BadJournal",
-      `journal ${path} of zone ${zone.origin} is corrupt at byte ${wholeOctets} of ${bytes.length}; restore it from a backup, or truncate it there and lose the later updates`,
+      `journal ${path} of zone ${zone.origin} is corrupt at byte ${wholeOctets} of ${reader.sizeBytes}; restore it from a backup, or truncate it there and lose the later updates`,
     );
   }
-  const { owners, seen, hasChanges } = changes;
+  const { owners, seen, hasChanges, largestChangeBytes } = changes;
   if (hasChanges) {
     changes.checkBase();
     let made = 0;
-    for (const step of changes.steps()) {
-      made += step;
-      await yieldAndLog(() => ({ ownersMade: made, ofOwners: owners.size }));
-    }
+    const run = async (steps: Iterable<number>): Promise<void> => {
+      for (const step of steps) {
+        made += step;
+        await yieldAndLog(() => ({ ownersMade: made, ofOwners: owners.size }));
+      }
+    };
+    await run(changes.clear());
+    await scanJournal(reader, (payload, at) => run(changes.apply(payload, at)));
+    changes.finish();
   }
-  return { wholeOctets, tornOctets, owners: new Set(owners.keys()), hasChanges, seen };
+  return { wholeOctets, tornOctets, owners, hasChanges, largestChangeBytes, seen };
 }
 
-/** Collects the final RRsets of each owner from the journal entries, then applies them to the zone. */
+/**
+ * Finds the last entry of each owner in a first pass over the journal, and applies those in a second. Keeping the decoded
+ * RRsets instead would take several times the memory of the zone.
+ */
 class Changes {
-  readonly owners = new Map<string, readonly RecordSet[]>();
+  readonly owners = new JournaledOwners();
   readonly seen: UpdateOutcome[] = [];
   hasChanges = false;
+  largestChangeBytes = 0;
+  /** The offset of each owner's last entry. */
+  readonly #lastAt = new Map<string, number>();
   readonly #path: string;
   readonly #zone: Zone;
   #head: Partial<JournalHead> | undefined;
@@ -109,10 +117,16 @@ class Changes {
     }
     const entry = value as JournalEntry;
     this.seen.push(...(entry.seen ?? []));
+    if (this.seen.length > 2 * seenMax) this.seen.splice(0, this.seen.length - seenMax);
     if (!("owners" in entry)) return;
+    this.largestChangeBytes = Math.max(this.largestChangeBytes, payload.length);
     this.hasChanges = true;
     const { serial, owners, soa, nameServers, nameServerTtl } = entry;
-    for (const [owner, sets] of owners) this.owners.set(owner, sets);
+    this.#attempt(() => this.owners.add(this.#zone, owners));
+    for (const [owner] of owners) {
+      if (this.owners.isInFile.has(owner)) this.#lastAt.set(owner, at);
+      else this.#lastAt.delete(owner);
+    }
     this.#step = {
       ...this.#step,
       serial,
@@ -132,17 +146,33 @@ class Changes {
     );
   }
 
-  /** Applies the changes in batches and yields the size of each. The zone is not served until all are applied. */
-  *steps(): Generator<number> {
-    const zone = this.#zone;
-    const owners = [...this.owners];
+  /** Removes the file's records of the changed owners first, so that their memory is reused. */
+  *clear(): Generator<number> {
+    for (const [owner, isInFile] of this.owners.isInFile) {
+      if (!isInFile) continue;
+      this.#zone.load(new Map([[owner, []]]), this.#zone.serial);
+      yield 0;
+    }
+  }
+
+  /** Applies a record in batches and yields the size of each. The zone is not served until all are applied. */
+  *apply(payload: Uint8Array, at: number): Generator<number> {
+    const { owners = [] } = decodeEntry(payload) as Partial<ChangeEntry>;
+    const last = owners.filter(([owner]) => this.#lastAt.get(owner) === at);
+    for (let index = 0; index === 0 || index < last.length; index += ownersPerBatch) {
+      const some = new Map(last.slice(index, index + ownersPerBatch));
+      if (some.size > 0) this.#attempt(() => this.#zone.load(some, this.#zone.serial));
+      yield some.size;
+    }
+  }
+
+  finish(): void {
+    this.#attempt(() => this.#zone.replace(new Map(), this.#step));
+  }
+
+  #attempt(change: () => void): void {
     try {
-      for (let at = 0; at < owners.length; at += ownersPerBatch) {
-        const some = owners.slice(at, at + ownersPerBatch);
-        zone.load(new Map(some), zone.serial);
-        yield some.length;
-      }
-      zone.replace(new Map(), this.#step);
+      change();
     } catch (cause) {
       throw this.#unreadable("one of its records", cause);
     }

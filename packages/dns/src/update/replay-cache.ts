@@ -12,7 +12,7 @@ interface Seen {
   rcode: number | undefined;
 }
 
-const seenMax = 16_384;
+export const seenMax = 16_384;
 const servFail = 2;
 
 /**

@@ -5,20 +5,26 @@ import type { RecordSet } from "../zone/record-set.ts";
 import type { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
 import { encodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
-import { JournalRecords } from "./journal-record.ts";
+import { openJournalReader, scanJournal } from "./journal-record.ts";
 import { replayJournal, type JournalContent, type ReplayOptions } from "./journal-replay.ts";
+import type { JournaledOwners } from "./journaled-owners.ts";
 import type { UpdateOutcome } from "./replay-cache.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
 const compactBytesMin = 1024 * 1024;
 /** Owners per record of a compacted journal. Encoding one record takes about a millisecond. */
 const ownersPerRecord = 100;
+/** A record of a compacted journal also ends after this many characters of RDATA. */
+const recordCharactersMax = 64 * 1024;
+/** Peak memory per byte of an entry while it is drafted, encoded or replayed. */
+const workBytesPerByte = 24;
 const durable = { durableAppends: true } as const;
 
 interface JournalFile {
   readonly disk: Disk;
   readonly path: string;
   readonly head: JournalHead;
+  readonly zone: Zone;
 }
 
 /**
@@ -30,7 +36,8 @@ interface JournalFile {
  */
 export class UpdateJournal implements AsyncDisposable {
   readonly #file: JournalFile;
-  readonly #touched: Set<string>;
+  readonly #touched: JournaledOwners;
+  #largestChangeBytes: number;
   #log: DiskLog;
   /** Total size of the intact, durable records. */
   #bytes: number;
@@ -42,7 +49,8 @@ export class UpdateJournal implements AsyncDisposable {
     this.#file = file;
     this.#log = log;
     this.#bytes = log.sizeBytes;
-    this.#touched = new Set(replayed.owners);
+    this.#touched = replayed.owners;
+    this.#largestChangeBytes = replayed.largestChangeBytes;
     this.#hasChanges = replayed.hasChanges;
     this.#compactAt = Math.max(compactBytesMin, 2 * log.sizeBytes);
   }
@@ -81,7 +89,12 @@ export class UpdateJournal implements AsyncDisposable {
     }
     const log = await disk.openLog(path, durable);
     if (hasChanges && wholeOctets < log.sizeBytes) await log.truncate(wholeOctets);
-    return { journal: new UpdateJournal({ disk, path, head }, log, replayed), seen };
+    return { journal: new UpdateJournal({ disk, path, head, zone }, log, replayed), seen };
+  }
+
+  /** Estimates the memory that it takes to maintain and replay the journal, besides the zone. */
+  get usedBytes(): number {
+    return this.#touched.usedBytes + workBytesPerByte * this.#largestChangeBytes;
   }
 
   /**
@@ -95,9 +108,10 @@ export class UpdateJournal implements AsyncDisposable {
   ): Promise<void> {
     const entry = { ...change.step, serial, owners: [...change.owners] };
     await this.#repair();
-    await this.#write(seen === undefined ? entry : { ...entry, seen: [seen] });
+    const bytes = await this.#write(seen === undefined ? entry : { ...entry, seen: [seen] });
     this.#hasChanges = true;
-    for (const owner of change.owners.keys()) this.#touched.add(owner);
+    this.#largestChangeBytes = Math.max(this.#largestChangeBytes, bytes);
+    this.#touched.add(this.#file.zone, entry.owners);
   }
 
   /** Records the outcome of a signed update that changed nothing. Resolves when it is durable. */
@@ -110,30 +124,42 @@ export class UpdateJournal implements AsyncDisposable {
    * Rewrites the journal with one entry per owner once it has doubled in size, yielding to the event loop. The zone
    * must contain all appended changes and must not change during the call.
    */
-  async compactIfLarge(
-    zone: Zone,
-    { slices, seen }: { readonly slices: WorkSlices; readonly seen: Iterable<UpdateOutcome> },
-  ): Promise<void> {
+  async compactIfLarge({
+    slices,
+    seen,
+  }: {
+    readonly slices: WorkSlices;
+    readonly seen: Iterable<UpdateOutcome>;
+  }): Promise<void> {
     if (this.#bytes < this.#compactAt || this.#broken) return;
-    const records = [encodeEntry(this.#file.head), encodeEntry({ seen: [...seen] })];
-    for (const entry of this.#hasChanges ? compactedEntries(zone, [...this.#touched]) : []) {
-      records.push(encodeEntry(entry));
-      const pause = slices.pause();
-      if (pause !== undefined) await pause;
+    const { disk, path, head, zone } = this.#file;
+    const first = concatenate([head, { seen: [...seen] }].map(encodeEntry));
+    const entries = this.#hasChanges ? compactedEntries(zone, this.#touched.isInFile.keys()) : [];
+    let [bytes, largestChangeBytes] = [first.length, 0];
+    async function* records(): AsyncGenerator<Uint8Array> {
+      yield first;
+      for (const entry of entries) {
+        const record = encodeEntry(entry);
+        bytes += record.length;
+        largestChangeBytes = Math.max(largestChangeBytes, record.length);
+        yield record;
+        await slices.pause();
+      }
     }
-    const content = concatenate(records);
     await this.#log.close();
     // The log is closed, so the next append must reopen it even if the rest fails.
     this.#broken = true;
     try {
-      await this.#file.disk.replace(this.#file.path, content);
+      await replaceFile(this.#file, records());
     } catch (error) {
       // The replacement is atomic, so either the old or the new file is intact.
-      this.#bytes = intactBytesOf((await this.#file.disk.read(this.#file.path)) ?? new Uint8Array());
+      await using reader = await openJournalReader(disk, path);
+      this.#bytes = (await scanJournal(reader, () => {})).wholeOctets;
       throw error;
     }
-    this.#bytes = content.length;
-    this.#compactAt = Math.max(compactBytesMin, 2 * content.length);
+    this.#bytes = bytes;
+    this.#largestChangeBytes = largestChangeBytes;
+    this.#compactAt = Math.max(compactBytesMin, 2 * bytes);
     await this.#repair();
   }
 
@@ -141,7 +167,8 @@ export class UpdateJournal implements AsyncDisposable {
     await this.#log.close();
   }
 
-  async #write(entry: JournalEntry): Promise<void> {
+  /** @returns the size of the record */
+  async #write(entry: JournalEntry): Promise<number> {
     const octets = encodeEntry(entry);
     try {
       await this.#log.append(octets);
@@ -150,6 +177,7 @@ export class UpdateJournal implements AsyncDisposable {
       throw error;
     }
     this.#bytes += octets.length;
+    return octets.length;
   }
 
   /** After a failed write the end of the file is undefined. Reopens it and truncates it to the last intact record. */
@@ -162,13 +190,14 @@ export class UpdateJournal implements AsyncDisposable {
   }
 }
 
-function intactBytesOf(octets: Uint8Array): number {
-  const records = new JournalRecords(octets);
-  while (records.next() !== undefined);
-  return records.wholeOctets;
+async function replaceFile({ disk, path }: JournalFile, records: AsyncIterable<Uint8Array>): Promise<void> {
+  if (disk.replaceInChunks !== undefined) return disk.replaceInChunks(path, records);
+  const all: Uint8Array[] = [];
+  for await (const record of records) all.push(record);
+  return disk.replace(path, concatenate(all));
 }
 
-function* compactedEntries(zone: Zone, touched: readonly string[]): Generator<ChangeEntry> {
+function* compactedEntries(zone: Zone, touched: Iterable<string>): Generator<ChangeEntry> {
   const { serial: _serial, ...soa } = zone.soa;
   const nameServerTtl = zone.recordSetsOf(zone.origin).find((set) => set.type === "NS")?.ttl;
   const common = {
@@ -177,13 +206,18 @@ function* compactedEntries(zone: Zone, touched: readonly string[]): Generator<Ch
     nameServers: zone.nameServers,
     ...(nameServerTtl === undefined ? {} : { nameServerTtl }),
   };
-  for (let at = 0; at === 0 || at < touched.length; at += ownersPerRecord) {
-    const owners = touched.slice(at, at + ownersPerRecord).map((owner) => {
-      const sets = zone.recordSetsOf(owner);
-      const own = ({ type }: RecordSet): boolean =>
-        type !== "SOA" && type !== "NS" && !zone.apexExtraTypes.has(typeFromText(type));
-      return [owner, owner === zone.origin ? sets.filter(own) : sets] as const;
-    });
-    yield { ...common, owners };
+  const own = ({ type }: RecordSet): boolean =>
+    type !== "SOA" && type !== "NS" && !zone.apexExtraTypes.has(typeFromText(type));
+  let owners: ChangeEntry["owners"][number][] = [];
+  let characters = 0;
+  for (const owner of touched) {
+    if (owners.length === ownersPerRecord || characters > recordCharactersMax) {
+      yield { ...common, owners };
+      [owners, characters] = [[], 0];
+    }
+    const sets = zone.recordSetsOf(owner);
+    owners.push([owner, owner === zone.origin ? sets.filter(own) : sets]);
+    for (const { data } of sets) for (const text of data) characters += text.length;
   }
+  yield { ...common, owners };
 }

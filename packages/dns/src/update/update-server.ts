@@ -281,7 +281,7 @@ export class UpdateServer implements AsyncDisposable {
   async #compact({ journal, zone, seen }: Target): Promise<void> {
     try {
       const slices = new WorkSlices(this.#runtime.clock);
-      await journal.compactIfLarge(zone, { slices, seen: seen.known() });
+      await journal.compactIfLarge({ slices, seen: seen.known() });
     } catch (error) {
       this.#runtime.log.warn("failed to compact the update journal; retrying after the next update", {
         error,
