@@ -49,6 +49,8 @@ pages.add(start.shared);
 const collector = new GarbageCollector();
 collector.setZones(start.shared.zones);
 const share = new FollowedShare(start.shared);
+// `workerData` lives as long as the thread, and would keep the first version of every zone.
+Reflect.deleteProperty(start, "shared");
 const signer = new AnswerSigner(runtime);
 for (const signing of start.signings) sign(signing);
 answerUntilEnd();
