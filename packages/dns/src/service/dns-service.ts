@@ -27,13 +27,14 @@ import type { DnsSettings } from "./config/dns-settings.ts";
 import { GeoWatcher } from "./geo-watcher.ts";
 import { expandWildcards } from "./node/listen-endpoint.ts";
 import { openDatapath } from "./node/open-datapath.ts";
+import { processMemory } from "./node/process-memory.ts";
 import { watchedFile } from "./node/watched-file.ts";
 import { QueryLogFile } from "./query-log-file.ts";
 import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
-import { secondaryMemory } from "./zones/secondary-memory.ts";
 import { ServedZones } from "./zones/served-zones.ts";
+import { zoneLimits } from "./zones/zone-memory.ts";
 
 /** Settings that are fixed when the listeners are created. Changing one requires a restart. */
 const fixedSettings = [
@@ -44,6 +45,7 @@ const fixedSettings = [
   "proxies",
   "tcp",
   "transfersIn",
+  "primaryZones",
   "rateLimit",
   "https",
   "metrics",
@@ -170,7 +172,7 @@ export class DnsService implements AsyncDisposable {
       };
       return [...changed.map(nameInFile), ...(tlsListen ? ["tls.listen"] : [])];
     });
-    this.#reloading = reloaded.catch(() => {});
+    this.#reloading = reloaded.catch(() => {}).then(() => this.#zones.collectGarbage());
     return reloaded;
   }
 
@@ -224,7 +226,12 @@ export class DnsService implements AsyncDisposable {
     const { clock, log } = runtime;
     const client = this.#closing.use(new DnsClient(runtime));
     const notifier = this.#closing.use(new ZoneNotifier(runtime, { client }));
-    const updates = await UpdateServer.open(runtime, { authority, zones: [] });
+    const limits = zoneLimits(
+      { clock, memory: processMemory() },
+      this.#settings,
+      () => this.#zones?.staticZoneBytes ?? 0,
+    );
+    const updates = await UpdateServer.open(runtime, { authority, zones: [], memory: limits.primary });
     const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
     const transferClient = new ZoneTransferClient(runtime, {
       ...this.#settings.transfersIn,
@@ -248,7 +255,7 @@ export class DnsService implements AsyncDisposable {
         notifier,
         answers,
         transferClient,
-        memory: secondaryMemory(clock, this.#settings, () => this.#zones.fileZoneBytes),
+        limits,
         onSigning: (zone, signing) => {
           if (signing !== undefined) workers?.sign(signing);
           else workers?.unsign(zone.tree.origin);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { ReusedClient } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import { parseMessage } from "../message/message.ts";
+import type { TransferMemory } from "../transfer/transfer-memory.ts";
 import { composeUpdate, type UpdateChange } from "../update/compose-update.ts";
 import type { UpdateRule } from "../update/update-policy.ts";
 import { UpdateServer } from "../update/update-server.ts";
@@ -42,7 +43,11 @@ export interface UpdateFixture {
 
 /** Opens an update server for `u.test` at serial 100. */
 export async function openFixture(
-  options: { readonly rules?: readonly UpdateRule[]; readonly text?: string } = {},
+  options: {
+    readonly rules?: readonly UpdateRule[];
+    readonly text?: string;
+    readonly memory?: TransferMemory;
+  } = {},
 ): Promise<UpdateFixture> {
   const sim = new Simulation({ seed: 1 });
   const node = sim.node({ name: "server", addresses: ["10.0.0.1"] });
@@ -50,6 +55,7 @@ export async function openFixture(
   const server = await sim.complete(
     UpdateServer.open(node.runtime, {
       authority: { zone: (origin) => (origin === "static.test" ? {} : undefined) },
+      memory: options.memory,
       zones: [{ zone, journal: "u.test", rules: options.rules ?? anything }],
     }),
   );

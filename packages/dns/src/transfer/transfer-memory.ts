@@ -2,15 +2,17 @@ import { DnsError } from "../dns-error.ts";
 
 /** Options for {@link TransferMemory}. */
 export interface TransferMemoryOptions {
-  /** Returns the memory that all secondary zones and their transfers may take together, in bytes. */
+  /** Returns the memory that all zones and their transfers may take together, in bytes. */
   readonly limitBytes: () => number;
   /** Ends the message of a refusal, for example with the name of the setting to raise. */
   readonly remedy: string;
+  /** The kind of zones that share the limit, for messages. Default `secondary`. */
+  readonly kind?: "primary" | "secondary";
   /** Called with the size of memory that is no longer used. The garbage collector does not see the size of a zone. */
   readonly onRelease?: (bytes: number) => void;
 }
 
-/** The memory of one secondary zone. Disposing of it returns the memory to the other zones. */
+/** The memory of one zone. Disposing of it returns the memory to the other zones. */
 export interface ZoneMemory extends Disposable {
   /**
    * Sets what the zone's transfer, or the reading or writing of its file, takes besides the served zone.
@@ -32,7 +34,7 @@ interface Account {
 /** A zone gets at most this part of the free memory, so that the other zones can still change, and it can be replaced. */
 const freeShare = 7 / 8;
 
-/** A memory limit that several secondary zones share. It covers the served zones and the transfers in progress. */
+/** A memory limit that several zones share. It covers the served zones and the transfers in progress. */
 export class TransferMemory {
   readonly #options: TransferMemoryOptions;
   readonly #accounts = new Set<Account>();
@@ -49,6 +51,11 @@ export class TransferMemory {
     let bytes = 0;
     for (const { servedBytes, heldBytes } of this.#accounts) bytes += servedBytes() + heldBytes;
     return bytes;
+  }
+
+  /** @throws DnsError `TooLarge` if a further zone of this size does not fit */
+  checkRoom(bytes: number): void {
+    this.#check(bytes, this.usedBytes);
   }
 
   /** Adds a zone, given a function that returns its current size. */
@@ -81,7 +88,7 @@ export class TransferMemory {
     if (bytes <= availableBytes) return;
     throw new DnsError(
       "TooLarge",
-      `the zone needs more than the ${mebibytes(availableBytes)} MiB available to it, of the ${mebibytes(limitBytes)} MiB for all secondary zones; ${this.#options.remedy}`,
+      `the zone needs more than the ${mebibytes(availableBytes)} MiB available to it, of the ${mebibytes(limitBytes)} MiB for all ${this.#options.kind ?? "secondary"} zones; ${this.#options.remedy}`,
     );
   }
 }

@@ -18,6 +18,8 @@ const ownersPerRecord = 100;
 const recordCharactersMax = 64 * 1024;
 /** Peak memory per byte of an entry while it is drafted, encoded or replayed. */
 const workBytesPerByte = 24;
+/** Entries up to this size, which include the records of a compacted journal, need no memory set aside. */
+const ordinaryEntryBytes = 256 * 1024;
 const durable = { durableAppends: true } as const;
 
 interface JournalFile {
@@ -94,7 +96,8 @@ export class UpdateJournal implements AsyncDisposable {
 
   /** Estimates the memory that it takes to maintain and replay the journal, besides the zone. */
   get usedBytes(): number {
-    return this.#touched.usedBytes + workBytesPerByte * this.#largestChangeBytes;
+    const excessBytes = Math.max(0, this.#largestChangeBytes - ordinaryEntryBytes);
+    return this.#touched.usedBytes + workBytesPerByte * excessBytes;
   }
 
   /**

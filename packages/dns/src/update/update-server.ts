@@ -1,9 +1,10 @@
 import type { Runtime } from "@meridian/runtime";
-import { DnsError } from "../dns-error.ts";
+import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { rcode } from "../message/header.ts";
 import { foldName, nameToText } from "../name/name.ts";
 import type { RequestHandler, RequestSignature, VerifiedRequest } from "../server/dns-request.ts";
 import { composeEmptyAnswer, readRequestHead } from "../server/request-head.ts";
+import type { TransferMemory, ZoneMemory } from "../transfer/transfer-memory.ts";
 import { isNewerSerial, nextSerial } from "../zone/serial.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { PreparedChanges, Zone } from "../zone/zone.ts";
@@ -16,6 +17,7 @@ import { UpdateJournal } from "./update-journal.ts";
 import { readUpdate, type UpdateMessage } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
 import { ZoneDraft, type ZoneChange } from "./zone-draft.ts";
+import { checkGrowth } from "./zone-growth.ts";
 
 /** A zone that accepts dynamic updates. Nothing else may modify it after it is added to the server. */
 export interface UpdatableZone {
@@ -31,6 +33,8 @@ export interface UpdateServerOptions {
   readonly zones: readonly UpdatableZone[];
   /** Distinguishes served zones without updates (REFUSED) from unknown zones (NOTAUTH). `Authority` implements this. */
   readonly authority: { zone(origin: string): unknown };
+  /** An update that would grow a zone beyond this limit is REFUSED. Journals are replayed in full. Default: no limit. */
+  readonly memory?: TransferMemory | undefined;
 }
 
 /** Cumulative counters of dynamic updates. */
@@ -47,6 +51,7 @@ interface Target {
   readonly zone: Zone;
   readonly journal: UpdateJournal;
   readonly seen: ReplayCache;
+  readonly memory: ZoneMemory | undefined;
   policy: UpdatePolicy;
   /** The tail of the queue that serializes this zone's updates. */
   last: Promise<unknown>;
@@ -84,11 +89,13 @@ export class UpdateServer implements AsyncDisposable {
   readonly handle: RequestHandler;
   readonly #runtime: Runtime;
   readonly #authority: UpdateServerOptions["authority"];
+  readonly #memory: TransferMemory | undefined;
   readonly #targets = new Map<string, Target>();
 
-  private constructor(runtime: Runtime, authority: UpdateServerOptions["authority"]) {
+  private constructor(runtime: Runtime, { authority, memory }: UpdateServerOptions) {
     this.#runtime = runtime;
     this.#authority = authority;
+    this.#memory = memory;
     this.handle = (request) => this.#answer(request);
   }
 
@@ -97,10 +104,10 @@ export class UpdateServer implements AsyncDisposable {
    *
    * @throws DnsError `BadJournal` if a journal is unusable, or `BadName` or `BadRecord` if a rule is invalid
    */
-  static async open(runtime: Runtime, { zones, authority }: UpdateServerOptions): Promise<UpdateServer> {
-    const server = new UpdateServer(runtime, authority);
+  static async open(runtime: Runtime, options: UpdateServerOptions): Promise<UpdateServer> {
+    const server = new UpdateServer(runtime, options);
     try {
-      for (const zone of zones) await server.add(zone);
+      for (const zone of options.zones) await server.add(zone);
     } catch (error) {
       await server[Symbol.asyncDispose]();
       throw error;
@@ -124,7 +131,16 @@ export class UpdateServer implements AsyncDisposable {
     const policy = new UpdatePolicy(zone.origin, rules);
     const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
     const seen = new ReplayCache(this.#runtime.clock, known);
-    this.#targets.set(zone.origin, { zone, journal, seen, policy, last: Promise.resolve(), waiting: 0 });
+    const memory = this.#memory?.open(() => zone.tree.usedOctets + journal.usedBytes);
+    this.#targets.set(zone.origin, {
+      zone,
+      journal,
+      seen,
+      memory,
+      policy,
+      last: Promise.resolve(),
+      waiting: 0,
+    });
   }
 
   /**
@@ -166,6 +182,7 @@ export class UpdateServer implements AsyncDisposable {
     const target = this.#targets.get(origin);
     this.#targets.delete(origin);
     await target?.last;
+    target?.memory?.[Symbol.dispose]();
     await target?.journal[Symbol.asyncDispose]();
   }
 
@@ -251,7 +268,10 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   /** Returns the change to apply, or the response code if the update changes nothing. */
-  #draft({ zone, policy }: Target, { update, key, onRefused }: SignedUpdate): PreparedChange | number {
+  #draft(
+    { zone, policy, memory }: Target,
+    { update, key, onRefused }: SignedUpdate,
+  ): PreparedChange | number {
     const draft = new ZoneDraft(zone);
     const unmet =
       checkPrerequisites(update.prerequisites, { draft, zone: update.zone }) ||
@@ -269,12 +289,19 @@ export class UpdateServer implements AsyncDisposable {
     }
     const prepared = zone.prepare(change.owners);
     const [problem] = prepared.problems;
-    if (problem === undefined && (change.step.nameServers?.length ?? 0) <= nameServersMax)
-      return { ...change, prepared };
-    onRefused("the update would make the zone invalid", {
-      ...(problem ?? { problem: "too many name servers" }),
-    });
-    return rcode.refused;
+    if (problem !== undefined || (change.step.nameServers?.length ?? 0) > nameServersMax) {
+      onRefused("the update would make the zone invalid", {
+        ...(problem ?? { problem: "too many name servers" }),
+      });
+      return rcode.refused;
+    }
+    try {
+      if (memory !== undefined) checkGrowth(zone, prepared, memory);
+    } catch (error) {
+      onRefused("the update would make the zone too large", { problem: dnsErrorText(error) });
+      return rcode.refused;
+    }
+    return { ...change, prepared };
   }
 
   /** A failed compaction is only logged, because the updates are already durable. */

@@ -30,7 +30,16 @@ export class GarbageCollector {
 
   /** Runs a full collection in this thread if enough memory has been released since the last one. */
   collectIfDue(): void {
-    if (this.#releasedBytes < this.#releasedBytesMax) return;
+    if (this.#releasedBytes >= this.#releasedBytesMax) this.#run();
+  }
+
+  /** Frees all garbage before it returns. A collection frees buffers in the background, and the next one waits for that. */
+  collect(): void {
+    this.#run();
+    this.#run();
+  }
+
+  #run(): void {
     this.#releasedBytes = 0;
     if (this.#collect === undefined) {
       setFlagsFromString("--expose-gc");

@@ -16,6 +16,11 @@ export class ZoneFileDecoder {
   #heldBytes = 0;
   #endsLinesWithCr = false;
 
+  /** Estimates the memory that `flush` allocates. */
+  get flushBytes(): number {
+    return this.#held === undefined ? 0 : 2 * this.#heldBytes;
+  }
+
   write(bytes: Uint8Array): Uint8Array {
     if (this.#held === undefined) return this.#convertLineEndings(bytes);
     this.#held.push(new Uint8Array(bytes));

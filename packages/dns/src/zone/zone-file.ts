@@ -24,6 +24,11 @@ export interface ZoneFileOptions {
   readonly origin?: string | undefined;
   /** Pass `Authority.hashSeed` to avoid rehashing every name when the authority starts to serve the zone. */
   readonly hashSeed?: number | undefined;
+  /**
+   * `ZoneFileReader.read` calls this regularly with the memory of the zone so far, and the size of a large allocation
+   * that is about to happen, or 0. Throw to stop reading.
+   */
+  readonly checkMemory?: ((zoneBytes: number, nextBytes: number) => void) | undefined;
 }
 
 /** A zone file, or a file that it includes, for `ZoneFileReader.read`. */
@@ -42,6 +47,7 @@ export interface ZoneFileSource {
 
 /** A few milliseconds of parsing. */
 const sliceBytes = 1 << 15;
+const generatedPerCheck = 64;
 
 /**
  * Reads a master file (RFC 1035 §5, RFC 2308 §4 `$TTL`, RFC 3597 `\#`, `$GENERATE`) into a zone with the records and
@@ -73,6 +79,8 @@ export class ZoneFileReader {
   readonly #splitter: EntrySplitter;
   readonly #records: FileRecordReader;
   readonly #loader: ZoneLoader;
+  readonly #checkMemory: (nextBytes?: number) => void;
+  #generated = 0;
 
   constructor(options: ZoneFileOptions = {}) {
     const report = this.#report;
@@ -88,6 +96,8 @@ export class ZoneFileReader {
       warn: (kind, problem) => report.warn(kind, problem),
       hashSeed: options.hashSeed,
     });
+    this.#checkMemory = (nextBytes = 0) =>
+      options.checkMemory?.(this.#loader.usedBytes, nextBytes + this.#loader.flushBytes);
     this.#records = new FileRecordReader({ origin, report, budget: this.#budget, onRecord: this.#loader });
     this.#splitter = new EntrySplitter(this.#records, 1);
   }
@@ -109,7 +119,7 @@ export class ZoneFileReader {
   /**
    * Reads a whole file and the files it includes, yielding to the event loop in between.
    *
-   * @throws any error that the source throws
+   * @throws any error that the source or `checkMemory` throws
    */
   async read(source: ZoneFileSource, slices: WorkSlices): Promise<ZoneFileResult> {
     await this.#readFile([source], { firstLine: 1, slices });
@@ -142,8 +152,11 @@ export class ZoneFileReader {
     const decoder = new ZoneFileDecoder();
     const splitter = new EntrySplitter(this.#records, firstLine);
     const parse = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
-      for (const step of this.#parse(splitter, bytes, isLast))
+      for (const step of this.#parse(splitter, bytes, isLast)) {
+        if (++this.#generated % generatedPerCheck === 0) this.#checkMemory();
         await (step === undefined ? slices.step() : this.#include(step, stack, slices));
+      }
+      this.#checkMemory(decoder.flushBytes);
     };
     for await (const chunk of stack.at(-1)!.chunks()) {
       await parse(decoder.write(chunk), false);

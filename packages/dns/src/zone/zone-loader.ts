@@ -118,6 +118,11 @@ export class ZoneLoader implements FileRecordSink {
     return (this.#tree?.usedOctets ?? 0) + this.#retainedBytes + 16 * this.#aliasLines.length;
   }
 
+  /** Estimates the memory that it takes to check the records of the current owner for duplicates. */
+  get flushBytes(): number {
+    return this.#sets.reduce((sum, { rdatas }) => sum + 256 * rdatas.length, 0);
+  }
+
   record(record: FileRecord): void {
     if (this.#hasWrongOrigin) return;
     if (record.type === typeSoa) this.#takeSoa(record);

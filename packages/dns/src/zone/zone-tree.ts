@@ -100,6 +100,11 @@ export class ZoneTree {
     return this.#arena.usedOctets;
   }
 
+  /** The part of `usedOctets` that is in freed blocks. */
+  get freeOctets(): number {
+    return this.#arena.freeOctets;
+  }
+
   /** Whether a copy would save enough memory to be worth it. */
   get isSparse(): boolean {
     const { freeOctets, usedOctets } = this.#arena;

@@ -29,6 +29,8 @@ export interface DnsSettings {
   readonly proxies: readonly string[];
   readonly tcp: TcpLimits;
   readonly transfersIn?: TransfersInSettings | undefined;
+  /** `memoryMiB` is the memory for all zones that are loaded from files. Default: follows the process's memory limit. */
+  readonly primaryZones?: { readonly memoryMiB?: number } | undefined;
   readonly rateLimit: RateLimitOptions | "off";
   readonly cookieSecrets?: NamedFile | undefined;
   readonly tls?: TlsSettings | undefined;

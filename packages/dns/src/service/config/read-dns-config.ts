@@ -31,6 +31,7 @@ const rootKeys = [
   "proxies",
   "tcp",
   "transfersIn",
+  "primaryZones",
   "rateLimit",
   "cookies",
   "tls",
@@ -42,8 +43,9 @@ const rootKeys = [
   "zones",
 ];
 export const threadsMax = 64;
+const memoryRanges = { memoryMiB: { min: 1, max: 2 ** 24 } };
 const transfersInRanges = {
-  memoryMiB: { min: 1, max: 2 ** 24 },
+  ...memoryRanges,
   recordsMax: { min: 3, max: Number.MAX_SAFE_INTEGER },
   octetsMax: { min: 512, max: Number.MAX_SAFE_INTEGER },
 };
@@ -84,6 +86,7 @@ function readRoot(root: ConfigValue): DnsConfig {
     proxies: read("proxies", (value) => value.items().flatMap((item) => item.network() ?? [])),
     tcp: read("tcp", readTcp),
     transfersIn: read("transfersIn", (value) => readOptions(value, transfersInRanges)),
+    primaryZones: read("primaryZones", (value) => readOptions(value, memoryRanges)),
     rateLimit: read("rateLimit", readRateLimit),
     cookieSecrets: cookies?.secrets,
     tls,

@@ -1,4 +1,5 @@
 import { messageOf, type Runtime } from "@meridian/runtime";
+import { DnsError } from "../../dns-error.ts";
 import {
   foldNameText,
   foldTypeText,
@@ -28,15 +29,19 @@ export function stampOf(path: string): Promise<string | undefined> {
     .catch(() => undefined);
 }
 
-/** Reads a zone file in chunks, so that the whole text is never in memory. */
+/**
+ * Reads a zone file in chunks, so that the whole text is never in memory.
+ *
+ * @throws DnsError from `checkMemory`
+ */
 export async function readZoneFile(
   { clock, log }: Pick<Runtime, "clock" | "log">,
   settings: Pick<FileZoneSettings, "file" | "origin" | "choices" | "updates"> &
-    Pick<ZoneFileOptions, "hashSeed">,
+    Pick<ZoneFileOptions, "hashSeed" | "checkMemory">,
   problems: string[],
 ): Promise<ReadZone | undefined> {
-  const { file, origin, choices, hashSeed } = settings;
-  const reader = new ZoneFileReader({ origin, hashSeed });
+  const { file, origin, choices, hashSeed, checkMemory } = settings;
+  const reader = new ZoneFileReader({ origin, hashSeed, checkMemory });
   const files = new ZoneFiles({ clock, log }, file.path);
   // Take the stamp first, so that a file that changes while it is read is read again at the next reload.
   const stamp = (await stampOf(file.path)) ?? "";
@@ -44,6 +49,7 @@ export async function readZoneFile(
   try {
     result = await reader.read(await files.open(file.path), new WorkSlices(clock));
   } catch (error) {
+    if (error instanceof DnsError) throw error;
     problems.push(unreadable(file, error));
     return undefined;
   }

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf, type Runtime } from "@meridian/runtime";
+import { dnsErrorText } from "../../dns-error.ts";
 import {
   isNewerSerial,
   nextSerial,
@@ -16,6 +17,7 @@ import {
   type TransferMemory,
   type TransferServer,
   type Zone,
+  type ZoneFileOptions,
   type ZoneNotifier,
   type ZoneSigning,
   type ZoneTransferClient,
@@ -35,6 +37,7 @@ import {
   type PreparedZone,
 } from "./prepared-zones.ts";
 import { readZoneFile, stampOf } from "./read-zone-file.ts";
+import type { ZoneLimits } from "./zone-memory.ts";
 
 export interface ServedZonesOptions {
   readonly authority: Authority;
@@ -43,7 +46,7 @@ export interface ServedZonesOptions {
   readonly client: DnsClient;
   readonly notifier: ZoneNotifier;
   readonly transferClient: ZoneTransferClient;
-  readonly memory: TransferMemory;
+  readonly limits: ZoneLimits;
   readonly answers: AnswerSigner;
   /** Passes a zone's signing state to the worker threads; `undefined` if the zone is no longer signed. */
   readonly onSigning: (zone: Zone, signing: ZoneSigning | undefined) => void;
@@ -63,6 +66,8 @@ export class ServedZones implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #options: ServedZonesOptions;
   readonly #served = new Map<string, ServedZone>();
+  /** The memory of the zones that the last `prepare` read. */
+  #readBytes = 0;
 
   constructor(runtime: Runtime, options: ServedZonesOptions) {
     this.#runtime = runtime;
@@ -73,18 +78,19 @@ export class ServedZones implements AsyncDisposable {
 
   /** The memory of the secondary zones. */
   get memory(): TransferMemory {
-    return this.#options.memory;
+    return this.#options.limits.secondary;
   }
 
   get secondaries(): readonly SecondaryZone[] {
     return [...this.#served.values()].flatMap(({ secondary }) => secondary ?? []);
   }
 
-  /** The memory of the zones that are loaded from files. */
-  get fileZoneBytes(): number {
+  /** The memory of the primary zones without dynamic updates. */
+  get staticZoneBytes(): number {
     let bytes = 0;
-    for (const { zone, secondary } of this.#served.values())
-      if (secondary === undefined) bytes += zone.tree.usedOctets;
+    for (const { prepared } of this.#served.values())
+      if ("zone" in prepared && prepared.settings.updates === undefined)
+        bytes += prepared.zone.tree.usedOctets;
     return bytes;
   }
 
@@ -98,12 +104,29 @@ export class ServedZones implements AsyncDisposable {
     problems: string[],
   ): Promise<readonly PreparedZone[]> {
     const prepared = new Map<string, PreparedZone>();
+    let readBytes = (this.#readBytes = 0);
+    const checkMemory = (zoneBytes: number, nextBytes: number): void => {
+      this.#readBytes = readBytes + zoneBytes + nextBytes;
+      this.#options.limits.checkLoad(readBytes + zoneBytes, nextBytes);
+    };
     for (const each of settings.zones) {
-      const zone =
-        each.kind === "file"
-          ? await this.#prepareFileZone(each, credentials, problems)
-          : prepareSecondary(each, credentials, problems);
+      let zone: PreparedZone | undefined;
+      if (each.kind !== "file") zone = prepareSecondary(each, credentials, problems);
+      else {
+        try {
+          zone = await this.#prepareFileZone(each, { credentials, checkMemory }, problems);
+        } catch (error) {
+          const restart =
+            this.#served.size === 0
+              ? ""
+              : ". A reload needs room for the old and the new version, so a restart may also help";
+          problems.push(`${each.file.path}: ${dnsErrorText(error)}${restart}`);
+          // The memory is exhausted, so the remaining files would fail too.
+          return [];
+        }
+      }
       if (zone === undefined) continue;
+      if ("zone" in zone && zone.isNew) readBytes += zone.zone.tree.usedOctets;
       const origin = originOf(zone);
       if (prepared.has(origin)) problems.push(`${each.at}: zone ${origin} is defined twice; keep one`);
       else prepared.set(origin, zone);
@@ -180,6 +203,11 @@ export class ServedZones implements AsyncDisposable {
     }
   }
 
+  /** Call this after a reload, which discards either the zones that it read or their previous versions. */
+  collectGarbage(): void {
+    this.#options.limits.discard(this.#readBytes);
+  }
+
   /** Stops refreshing, signing and sending NOTIFY. Updates in progress are completed. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#options.authority.onNotify = undefined;
@@ -192,14 +220,19 @@ export class ServedZones implements AsyncDisposable {
     }
   }
 
+  /** @throws DnsError `TooLarge` */
   async #prepareFileZone(
     settings: FileZoneSettings,
-    credentials: DnsCredentials,
+    {
+      credentials,
+      checkMemory,
+    }: { readonly credentials: DnsCredentials } & Pick<ZoneFileOptions, "checkMemory">,
     problems: string[],
   ): Promise<PreparedFileZone | undefined> {
     const present = await this.#reusable(settings);
     const { hashSeed } = this.#options.authority;
-    const read = present ?? (await readZoneFile(this.#runtime, { ...settings, hashSeed }, problems));
+    const read =
+      present ?? (await readZoneFile(this.#runtime, { ...settings, hashSeed, checkMemory }, problems));
     if (read === undefined) return undefined;
     const { zone, stamp } = read;
     const isNew = present === undefined;

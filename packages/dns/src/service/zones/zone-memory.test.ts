@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { zoneLimits, type ZoneLimits } from "./zone-memory.ts";
+
+const mebibyte = 2 ** 20;
+
+/** A process with one worker under 256 MiB. Sizes are in MiB. */
+function limitsOf({ live = 0, garbage = 0, served = 0 }, primaryZones = {}): ZoneLimits {
+  const collector = { release() {}, collectIfDue() {}, collect: () => void (garbage = 0) };
+  const memory = { limitBytes: 256 * mebibyte, neededBytes: () => (live + garbage) * mebibyte, collector };
+  const settings = { workers: 1, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones };
+  return zoneLimits({ clock: { after: () => () => {} }, memory }, settings, () => served * mebibyte);
+}
+
+test("primary and secondary zones each get what the others leave", () => {
+  const { primary, secondary } = limitsOf({ served: 40 });
+  secondary.open(() => 100 * mebibyte);
+  assert.deepEqual([primary.limitBytes / mebibyte, secondary.limitBytes / mebibyte], [68, 128]);
+});
+
+test("a zone file is refused only if the process is at its limit without its garbage", () => {
+  const refusal = /does not fit in the memory limit of 256 MiB; shrink the zone, or raise the memory limit$/;
+  limitsOf({ live: 253, served: 100 }).checkLoad(100 * mebibyte, 0);
+  limitsOf({ live: 200, garbage: 55 }).checkLoad(0, 0);
+  assert.throws(() => limitsOf({ live: 254 }).checkLoad(0, 0), refusal);
+  assert.throws(() => limitsOf({ live: 200 }).checkLoad(0, 54 * mebibyte), refusal);
+});
+
+test("primaryZones.memoryMiB replaces the measurement", () => {
+  const limits = limitsOf({ live: 256, served: 20 }, { memoryMiB: 100 });
+  limits.checkLoad(70 * mebibyte, 0);
+  assert.throws(
+    () => limits.checkLoad(71 * mebibyte, 0),
+    /the 70 MiB available to it, of the 100 MiB for all primary zones; .* raise primaryZones.memoryMiB$/,
+  );
+});

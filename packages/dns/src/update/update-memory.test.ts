@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import { silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { loadZone } from "../testdata/case-zone.ts";
+import { add, dataOf, openFixture, rcode } from "../testdata/update-fixture.ts";
+import { TransferMemory } from "../transfer/transfer-memory.ts";
+import { WorkSlices } from "../zone/work-slices.ts";
+import type { Zone } from "../zone/zone.ts";
+import type { UpdateChange } from "./compose-update.ts";
+import { replayJournal } from "./journal-replay.ts";
+import { UpdateJournal } from "./update-journal.ts";
+import { UpdateServer } from "./update-server.ts";
+
+const text =
+  "$ORIGIN u.test.\n$TTL 60\n@ SOA ns host 1 60 60 60 60\n@ NS ns\nns A 192.0.2.1\nold A 192.0.2.2\n";
+const limitBytes = 256 * 1024;
+const limit = (bytes: number): TransferMemory => new TransferMemory({ limitBytes: () => bytes, remedy: "" });
+const txt = (strings: number, letter = "x"): string => `"${letter.repeat(250)}" `.repeat(strings).trim();
+const remove = (name: string): UpdateChange => ({ kind: "deleteName", name });
+const contentOf = (zone: Zone): string => JSON.stringify([...zone.recordSets()]);
+
+for (const [kind, change] of [
+  ["small records", (at) => add(`h${at}.u.test`, "A", "192.0.2.1")],
+  ["long names", (at) => add(`${`${"l".repeat(55)}.`.repeat(4)}h${at}.u.test`, "A", "192.0.2.1")],
+  ["large records", (at) => add(`h${at}.u.test`, "TXT", txt(8))],
+  ["records at the apex", (at) => add("u.test", "TXT", `"${at}" ${txt(1)}`)],
+] as readonly (readonly [string, (at: number) => UpdateChange])[])
+  test(`${kind} fill a zone's share of the memory, and the refused update is not journaled`, async () => {
+    const memory = limit(limitBytes);
+    const { zone, update, sim, node } = await openFixture({ text, memory });
+    let accepted = 0;
+    while (accepted < 2_000 && (await update(change(accepted))) === rcode.noError) accepted++;
+    assert.equal(await update(change(accepted)), rcode.refused);
+    assert.equal(zone.serial, 1 + accepted);
+    assert.ok(memory.usedBytes > 0.8 * limitBytes && memory.usedBytes <= limitBytes, `${memory.usedBytes}`);
+
+    const again = loadZone(text);
+    const zones = [{ zone: again, journal: "u.test", rules: [] }];
+    await sim.complete(
+      UpdateServer.open(node.restart(), { authority: { zone() {} }, zones, memory: limit(1) }),
+    );
+    assert.equal(contentOf(again), contentOf(zone), "a journal over the limit is replayed in full");
+  });
+
+test("a zone over its limit accepts the updates that do not grow it", async () => {
+  const { zone, update } = await openFixture({ text, memory: limit(1) });
+  assert.equal(await update(add("old.u.test", "A", "192.0.2.3")), rcode.refused);
+  assert.equal(await update(remove("old.u.test"), add("old.u.test", "A", "192.0.2.100")), rcode.noError);
+  assert.deepEqual(dataOf(zone, "old.u.test", "A"), ["192.0.2.100"]);
+  assert.equal(await update(remove("old.u.test")), rcode.noError);
+});
+
+test("deleted names make room, however often they are replaced, and other zones take it", async () => {
+  const memory = limit(limitBytes);
+  const { update } = await openFixture({ text, memory });
+  const addName = (at: number): Promise<number> => update(add(`h${at}.u.test`, "TXT", txt(4)));
+  let next = 0;
+  while ((await addName(next)) === rcode.noError) next++;
+  for (let at = 0; at < 1_000; at++) {
+    await update(remove(`h${at}.u.test`));
+    if (at >= 5) assert.equal(await addName(next++), rcode.noError, `${at}`);
+  }
+  memory.open(() => limitBytes / 4);
+  assert.equal(await addName(next), rcode.refused);
+});
+
+test("a journal on a real disk is compacted and replayed without holding the whole file", async (context) => {
+  const folder = await mkdtemp(join(tmpdir(), "meridian-journal-"));
+  context.after(() => rm(folder, { recursive: true }));
+  const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
+  const [path, zone] = ["journal", loadZone(text)];
+  const { journal } = await UpdateJournal.open(runtime, { path, zone });
+  const read = context.mock.method(runtime.disk, "read");
+  const replace = context.mock.method(runtime.disk, "replace");
+  const set = async (names: readonly string[], data?: string): Promise<void> => {
+    const owners = new Map(
+      names.map((name) => [name, data === undefined ? [] : [{ name, type: "TXT", ttl: 60, data: [data] }]]),
+    );
+    await journal.append({ owners, step: {} }, { serial: zone.serial + 1 });
+    zone.replace(owners, { serial: zone.serial + 1 });
+  };
+  const replay = async (): Promise<number> => {
+    const again = loadZone(text);
+    const { owners, wholeOctets } = await replayJournal(runtime, { path, zone: again });
+    assert.equal(contentOf(again), contentOf(zone));
+    assert.equal(owners.size, 20, "19 added names, and the one that was deleted from the file");
+    return wholeOctets;
+  };
+  const names = Array.from({ length: 20 }, (_, at) => `h${at}.u.test`);
+  await set(names, txt(200));
+  for (const name of names) await set([name], txt(200, "y"));
+  await set(["old.u.test", "h0.u.test"]);
+  assert.ok((await replay()) > 2_000_000);
+  await journal.compactIfLarge({ slices: new WorkSlices(runtime.clock), seen: [] });
+  await journal[Symbol.asyncDispose]();
+  assert.ok((await replay()) < 1_000_000);
+  assert.deepEqual([read.mock.callCount(), replace.mock.callCount()], [0, 0]);
+});
