@@ -4,14 +4,16 @@ import { commonIstioHost } from "../listener-hosts.ts";
 import { ServerHosts } from "./server-hosts.ts";
 
 const names = ["a.x", "*", "A.X.", "b.x", "*.x", "", "*.a.x", "a.x", "b.a.x"];
-const index = ServerHosts.of(names.map((name) => ({ hosts: [`demo/${name}`] })));
+const index = ServerHosts.of(
+  names.map((name, at) => ({ hosts: [at % 2 ? name : `demo/${name}`, `other/${name}`] })),
+);
 
 test("the candidates include every entry that accepts a host, in the Gateway's order", () => {
   for (const host of [...names, "c.x", "y"]) {
     const accepts = (name: string) => commonIstioHost(name, host) !== undefined;
     assert.deepEqual(
       index
-        .candidates(host)
+        .candidates(host, ["*", "demo"])
         .map(({ name }) => name)
         .filter(accepts),
       names.filter(accepts),
@@ -20,9 +22,9 @@ test("the candidates include every entry that accepts a host, in the Gateway's o
   }
 });
 
-test("other hosts' entries are no candidates", () => {
+test("the entries of other hosts and namespaces are no candidates", () => {
   assert.deepEqual(
-    index.candidates("b.x").map(({ name }) => name),
+    index.candidates("b.x", ["*", "demo"]).map(({ name }) => name),
     ["*", "b.x", "*.x", "", "*.a.x"],
   );
 });

@@ -7,38 +7,52 @@ import type { IstioServer } from "../../../resources/istio.ts";
 export interface ServerHost {
   readonly server: IstioServer;
   readonly name: string;
-  /** The namespace that may use it: `*` for any, and `.` for the Gateway's. */
-  readonly from: string;
   readonly position: number;
+}
+
+/** The entries that have the same namespace part. */
+interface Scope {
+  readonly all: ServerHost[];
+  readonly wildcards: ServerHost[];
+  readonly byName: Map<string, ServerHost[]>;
 }
 
 /** Finds the entries that may accept a host. A shared Gateway often has one server per host, and each host has a Gslb. */
 export class ServerHosts {
-  readonly #all: ServerHost[] = [];
-  readonly #wildcards: ServerHost[] = [];
-  readonly #byName = new Map<string, ServerHost[]>();
+  readonly #scopes = new Map<string, Scope>();
 
   static of(servers: readonly IstioServer[]): ServerHosts {
     return memoizeOnList(servers, ["server hosts"], () => new ServerHosts(servers));
   }
 
   private constructor(servers: readonly IstioServer[]) {
+    let position = 0;
     for (const server of servers)
       for (const entry of server.hosts ?? []) {
         const [from = "", name = ""] = entry.includes("/") ? entry.split("/") : ["*", entry];
-        const host = { server, name, from, position: this.#all.length };
-        this.#all.push(host);
-        if (isPattern(name)) this.#wildcards.push(host);
-        else getOrInsert(this.#byName, canonicalName(name), (): ServerHost[] => []).push(host);
+        const scope = getOrInsert(this.#scopes, from, (): Scope => ({
+          all: [],
+          wildcards: [],
+          byName: new Map(),
+        }));
+        const host = { server, name, position: position++ };
+        scope.all.push(host);
+        if (isPattern(name)) scope.wildcards.push(host);
+        else getOrInsert(scope.byName, canonicalName(name), (): ServerHost[] => []).push(host);
       }
   }
 
-  /** In the Gateway's order. */
-  candidates(host: string): readonly ServerHost[] {
-    if (isPattern(host)) return this.#all;
-    const named = this.#byName.get(canonicalName(host));
-    if (named === undefined) return this.#wildcards;
-    return [...named, ...this.#wildcards].sort((a, b) => a.position - b.position);
+  /**
+   * @param namespaces the namespace parts that apply: a name, `*` for any namespace, or `.` for the Gateway's
+   * @returns the entries in the Gateway's order
+   */
+  candidates(host: string, namespaces: readonly string[]): readonly ServerHost[] {
+    return namespaces
+      .flatMap((namespace) => this.#scopes.get(namespace) ?? [])
+      .flatMap(({ all, wildcards, byName }) =>
+        isPattern(host) ? all : [...(byName.get(canonicalName(host)) ?? []), ...wildcards],
+      )
+      .sort((a, b) => a.position - b.position);
   }
 }
 

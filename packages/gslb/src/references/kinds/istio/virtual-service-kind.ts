@@ -53,10 +53,8 @@ export const virtualServiceKind: ReferenceKind = {
 
 /** A Gateway that a VirtualService is bound to. */
 interface Binding extends Pick<Traffic, "gateway" | "workload"> {
-  /** Absent if the VirtualService is not exported to the Gateway. */
-  readonly hosts: ServerHosts | undefined;
-  /** Whether the VirtualService's namespace may use an entry of `hosts`. */
-  readonly allows: (host: ServerHost) => boolean;
+  /** The entries that the VirtualService may use, and that may accept a host. */
+  readonly candidates: (host: string) => readonly ServerHost[];
   readonly frontendOf: (server: IstioServer) => Frontend;
 }
 
@@ -67,8 +65,7 @@ const anyServer: IstioServer = { hosts: ["*"] };
 const meshBinding: Binding = {
   gateway: meshGateway,
   workload: { label: () => undefined },
-  hosts: ServerHosts.of([anyServer]),
-  allows: () => true,
+  candidates: () => [{ server: anyServer, name: "*", position: 0 }],
   frontendOf: () => ({}),
 };
 
@@ -130,12 +127,12 @@ function bindingOf(
   const only = services.length === 1 ? services[0] : undefined;
   reads.cost.spend(virtualService.spec?.exportTo?.length ?? 0, "entries in spec.exportTo");
   const isExported = only === undefined || isExportedTo(virtualService, only.metadata.namespace ?? "");
-  const { namespace } = virtualService.metadata;
-  const [gatewayNamespace] = gateway.split("/");
+  const { namespace = "" } = virtualService.metadata;
+  const namespaces = ["*", namespace, ...(gateway.startsWith(`${namespace}/`) ? ["."] : [])];
+  const hosts = ServerHosts.of(servers.length > 0 ? servers : [anyServer]);
   return {
     gateway,
-    hosts: isExported ? ServerHosts.of(servers.length > 0 ? servers : [anyServer]) : undefined,
-    allows: ({ from }) => from === "*" || (from === "." ? gatewayNamespace : from) === namespace,
+    candidates: (host) => (isExported ? hosts.candidates(host, namespaces) : []),
     workload: {
       namespace: only?.metadata.namespace,
       label: (name) => only?.spec?.selector?.[name] ?? selector?.[name],
@@ -152,11 +149,10 @@ function* trafficOf(
   cost: ResolutionCost,
 ): Iterable<Traffic & { readonly frontend: Frontend }> {
   cost.spend(bindings.length, hostsAndServers);
-  for (const { gateway, workload, hosts, allows, frontendOf } of bindings)
-    for (const candidate of hosts?.candidates(host) ?? []) {
-      const { server, name } = candidate;
+  for (const { gateway, workload, candidates, frontendOf } of bindings)
+    for (const { server, name } of candidates(host)) {
       cost.spend(Math.max(textCost(name), textCost(host)), hostsAndServers);
-      const common = allows(candidate) ? commonIstioHost(name, host) : undefined;
+      const common = commonIstioHost(name, host);
       if (common === undefined) continue;
       cost.spend(itemCost, hostsAndServers);
       yield { gateway, workload, server, host: common, frontend: frontendOf(server) };
