@@ -40,6 +40,8 @@ export class UpdateJournal implements AsyncDisposable {
   readonly #file: JournalFile;
   readonly #touched: JournaledOwners;
   #largestChangeBytes: number;
+  /** Whether a compaction would leave the entries as they are. */
+  #isCompact = false;
   #log: DiskLog;
   /** Total size of the intact, durable records. */
   #bytes: number;
@@ -113,6 +115,7 @@ export class UpdateJournal implements AsyncDisposable {
     await this.#repair();
     const bytes = await this.#write(seen === undefined ? entry : { ...entry, seen: [seen] });
     this.#hasChanges = true;
+    this.#isCompact = false;
     this.#largestChangeBytes = Math.max(this.#largestChangeBytes, bytes);
     this.#touched.add(this.#file.zone, entry.owners);
   }
@@ -121,6 +124,11 @@ export class UpdateJournal implements AsyncDisposable {
   async note(seen: UpdateOutcome): Promise<void> {
     await this.#repair();
     await this.#write({ seen: [seen] });
+  }
+
+  /** Makes the next compaction due if it may release the memory that is set aside for a large entry. */
+  reclaim(): void {
+    if (!this.#isCompact && this.#largestChangeBytes > ordinaryEntryBytes) this.#compactAt = 0;
   }
 
   /**
@@ -162,6 +170,7 @@ export class UpdateJournal implements AsyncDisposable {
     }
     this.#bytes = bytes;
     this.#largestChangeBytes = largestChangeBytes;
+    this.#isCompact = true;
     this.#compactAt = Math.max(compactBytesMin, 2 * bytes);
     await this.#repair();
   }

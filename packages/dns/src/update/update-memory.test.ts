@@ -68,6 +68,19 @@ test("deleted names make room, however often they are replaced, and other zones 
   assert.equal(await addName(next), rcode.refused);
 });
 
+test("a large entry stops taking room once its records are deleted", async () => {
+  const memory = limit(8 * 2 ** 20);
+  const { update } = await openFixture({ text, memory });
+  const names = Array.from({ length: 8 }, (_, at) => `large${at}.u.test`);
+  for (const name of names) await update(add(name, "TXT", txt(200)));
+  const addToAll = (host: number) => update(...names.map((name) => add(name, "A", `192.0.2.${host}`)));
+  // An entry that triggers a compaction does not stay in the journal.
+  for (let host = 1; host < 9 && memory.usedBytes <= memory.limitBytes; host++) await addToAll(host);
+  await update(...names.map(remove));
+  const addSmall = () => update(add("small.u.test", "A", "192.0.2.1"));
+  assert.deepEqual([await addSmall(), await addSmall()], [rcode.refused, rcode.noError]);
+});
+
 test("a journal on a real disk is compacted and replayed without holding the whole file", async (context) => {
   const folder = await mkdtemp(join(tmpdir(), "meridian-journal-"));
   context.after(() => rm(folder, { recursive: true }));

@@ -269,7 +269,7 @@ export class UpdateServer implements AsyncDisposable {
 
   /** Returns the change to apply, or the response code if the update changes nothing. */
   #draft(
-    { zone, policy, memory }: Target,
+    { zone, policy, memory, journal }: Target,
     { update, key, onRefused }: SignedUpdate,
   ): PreparedChange | number {
     const draft = new ZoneDraft(zone);
@@ -299,6 +299,7 @@ export class UpdateServer implements AsyncDisposable {
       if (memory !== undefined) checkGrowth(zone, prepared, memory);
     } catch (error) {
       onRefused("the update would make the zone too large", { problem: dnsErrorText(error) });
+      journal.reclaim();
       return rcode.refused;
     }
     return { ...change, prepared };

@@ -119,7 +119,7 @@ export class ServedZones implements AsyncDisposable {
           const restart =
             this.#served.size === 0
               ? ""
-              : ". A reload needs room for the old and the new version, so a restart may also help";
+              : ". A reload needs room for the old and the new version of each changed zone, so a restart may also help";
           problems.push(`${each.file.path}: ${dnsErrorText(error)}${restart}`);
           // The memory is exhausted, so the remaining files would fail too.
           return [];

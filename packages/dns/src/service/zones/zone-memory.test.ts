@@ -31,6 +31,12 @@ test("primaryZones.memoryMiB replaces the measurement", () => {
   limits.checkLoad(70 * mebibyte, 0);
   assert.throws(
     () => limits.checkLoad(71 * mebibyte, 0),
-    /the 70 MiB available to it, of the 100 MiB for all primary zones; .* raise primaryZones.memoryMiB$/,
+    /the 70 MiB available to it, of the 100 MiB for all primary zones; .* raise primaryZones.memoryMiB and restart$/,
   );
+});
+
+test("a small zone can be reloaded although a fixed limit is used up", () => {
+  const limits = limitsOf({ served: 100 }, { memoryMiB: 100 });
+  limits.checkLoad(mebibyte / 2, 0);
+  assert.throws(() => limits.checkLoad(mebibyte, 0), { code: "TooLarge" });
 });

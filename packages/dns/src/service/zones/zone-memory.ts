@@ -11,6 +11,8 @@ const workerBytes = 12 * mebibyte;
 const limitBytesMin = 16 * mebibyte;
 /** For the kernel's own memory, and for what is allocated between two checks. */
 const marginBytes = 3 * mebibyte;
+/** Zones up to this size can be reloaded although updates to another zone have used up a fixed limit. */
+const smallLoadBytes = mebibyte / 2;
 /** A full collection is a pause that the reload of a small zone is not worth. */
 const discardedBytesMin = 4 * mebibyte;
 
@@ -62,7 +64,7 @@ export function zoneLimits(
         mebibytes === undefined
           ? Math.max(limitBytesMin, freeBytes - (kind === "primary" ? secondary : primary).usedBytes)
           : mebibytes * mebibyte,
-      remedy: `shrink the zone, or raise ${mebibytes === undefined ? "the memory limit or set " : ""}${setting}.memoryMiB`,
+      remedy: `shrink the zone, or raise ${mebibytes === undefined ? "the memory limit or set " : ""}${setting}.memoryMiB${kind === "primary" ? " and restart" : ""}`,
       onRelease,
     });
   const secondary = limit("secondary", "transfersIn", transfersIn?.memoryMiB);
@@ -87,7 +89,7 @@ export function zoneLimits(
     primary,
     checkLoad(readBytes, nextBytes) {
       if (primaryZones?.memoryMiB === undefined) checkProcess(nextBytes);
-      else primary.checkRoom(readBytes + nextBytes);
+      else if (readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
     },
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
