@@ -108,7 +108,8 @@ export function checkManifests(manifests: readonly PlanManifest[], now = 0): Che
     report(source, "error", [...new Set([...settingProblems(gslb), ...tooComplex]), ...hostProblems]);
     report(source, "warning", [...strategyWarnings(gslb), ...warnings]);
   }
-  const admit = drainAdmission();
+  // The limit applies to the cluster that stores the drains, which is usually the drained one.
+  const admissions = new Map<string, ReturnType<typeof drainAdmission>>();
   // Files for several clusters may repeat a ConfigMap, which each cluster stores once.
   const admitted = new Map<string, boolean>();
   const drains = manifests.flatMap((source): CheckedManifests["drains"] => {
@@ -132,7 +133,9 @@ export function checkManifests(manifests: readonly PlanManifest[], now = 0): Che
       move,
       source: `ConfigMap ${objectKey(object.metadata)}`,
     };
-    if ((until ?? Infinity) <= now || getOrInsert(admitted, drain.source, () => admit(drain))) return [drain];
+    const admit = getOrInsert(admissions, geoTag, drainAdmission);
+    if ((until ?? Infinity) <= now || getOrInsert(admitted, `${geoTag} ${drain.source}`, () => admit(drain)))
+      return [drain];
     report(source, "error", [drainLimitProblem(drain)]);
     return [];
   });

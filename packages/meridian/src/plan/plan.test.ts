@@ -281,7 +281,7 @@ test("mistakes that depend on the clusters are found", async () => {
   ]);
 });
 
-test("drains beyond the size limit are errors, and expired or repeated ones do not count", () => {
+test("drains beyond the size limit are errors, and expired or repeated ones, or another cluster's, do not count", () => {
   const wave = (index: number, more = ""): string => {
     const hosts = Array.from({ length: 100 }, (_, host) => `h${1000 + index * 100 + host}.${zone}`).join(" ");
     return `---\n{ apiVersion: v1, kind: ConfigMap, metadata: { name: w${index}, labels: { meridian/drain: "true" } }, data: { cluster: eu, hosts: ${hosts}, ${more} } }\n`;
@@ -289,6 +289,7 @@ test("drains beyond the size limit are errors, and expired or repeated ones do n
   const waves = [
     wave(0, 'until: "2020-01-01T00:00:00Z"'),
     ...[1, 1, 2, 3, 4, 5, 6, 7, 8].map((index) => wave(index)),
+    wave(9).replace("cluster: eu", "cluster: us"),
   ];
   const checked = checkManifests(parse(waves.join("")).manifests, Date.parse("2021-01-01T00:00:00Z"));
   assert.deepEqual(
