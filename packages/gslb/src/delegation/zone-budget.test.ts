@@ -65,3 +65,21 @@ test("a zone in DNS_ZONES is served although it is the newest", async () => {
 test("a start reports the change of the served zones once", async () => {
   assert.equal((await start(numbered(3))).changesAtStart, 1);
 });
+
+test("a zone that this replica has refused is served once another replica has stored that it accepts it", async () => {
+  const { controller, objects, unserved, settle } = await start(numbered(zonesMax + 1));
+  const refused = objects.get("z42")!;
+  const accepted = { ...refused, status: objects.get("z0")!.status! };
+  assert.deepEqual(
+    [
+      controller.isRelevantUpdate(refused, accepted),
+      controller.isRelevantUpdate(accepted, refused),
+      controller.isRelevantUpdate(accepted, accepted),
+    ],
+    [true, true, false],
+  );
+  objects.set("z42", accepted);
+  controller.controller.enqueue("z42");
+  await settle();
+  assert.deepEqual(unserved(), []);
+});

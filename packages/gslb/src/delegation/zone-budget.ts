@@ -1,4 +1,4 @@
-import { findCondition } from "@meridian/kube";
+import { findCondition, type Condition } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { usableBytesOf, type BudgetConfig } from "../config/budget-config.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
@@ -10,35 +10,45 @@ import { delegatedPairs } from "./delegated-zones-annotation.ts";
 /** The peak memory of a zone without hosts. Publishing it to peers doubles that, and each peer adds its session. */
 const zoneBytes = { alone: 384 * 1024, withPeers: 768 * 1024, perPeer: 32 * 1024 };
 
+/** A ZoneDelegation. An invalid one takes room too, because its earlier zone may still be served. */
 interface Candidate {
   readonly name: string;
   readonly since: string;
   readonly isKept: boolean;
 }
 
+type Candidates = Pick<ReadonlyMap<string, Candidate>, "size" | "get" | "values">;
+
+export interface ZoneBudgetOptions {
+  readonly limits: Pick<BudgetConfig, "memoryBytes" | "peerCount">;
+  readonly configured: OperatorConfig["zones"];
+  /** The informer for ZoneDelegations. */
+  readonly zones: { addSummaries(name: string, summaryOf: (zone: ZoneDelegation) => Candidate): Candidates };
+}
+
 /**
- * Limits the number of ZoneDelegations to what fits the memory limit. Those in `DNS_ZONES` and those that have been
- * served are always kept, and the oldest others get the remaining room. That depends only on the settings and the stored objects,
+ * Limits the number of ZoneDelegations to what fits the memory limit. Those in `DNS_ZONES` and those that have been served
+ * are always kept, and the oldest others get the remaining room. That depends only on the settings and the stored objects,
  * so all replicas refuse the same ones.
  */
 export class ZoneBudget {
   readonly #log: Logger;
-  readonly #configured: OperatorConfig["zones"];
   readonly #bytesPerZone: number;
   readonly #limitBytes: number;
-  readonly #candidates = new Map<string, Candidate>();
+  readonly #candidates: Candidates;
   readonly #refused = new Set<string>();
 
-  constructor(
-    log: Logger,
-    { memoryBytes = Infinity, peerCount }: Pick<BudgetConfig, "memoryBytes" | "peerCount">,
-    configured: OperatorConfig["zones"],
-  ) {
+  constructor(log: Logger, { limits, configured, zones }: ZoneBudgetOptions) {
+    const { memoryBytes = Infinity, peerCount } = limits;
     this.#log = log;
-    this.#configured = configured;
     this.#bytesPerZone =
       peerCount === 0 ? zoneBytes.alone : zoneBytes.withPeers + zoneBytes.perPeer * peerCount;
     this.#limitBytes = usableBytesOf(memoryBytes);
+    this.#candidates = zones.addSummaries("zone budget", (zone) => ({
+      name: zone.metadata.name ?? "",
+      since: zone.metadata.creationTimestamp ?? "",
+      isKept: wasServed(zone) || configured.some((each) => isDelegationOf(zone, each)),
+    }));
   }
 
   get reading(): BudgetReading {
@@ -49,25 +59,16 @@ export class ZoneBudget {
       limit: "zones",
       message: this.#describe(name),
     }));
-    const usedBytes = (this.#candidates.size - refused.length) * this.#bytesPerZone;
+    const usedBytes = Math.max(0, this.#candidates.size - refused.length) * this.#bytesPerZone;
     return { limitBytes: this.#limitBytes, usedBytes, refused };
   }
 
-  /** Adds or updates a ZoneDelegation. An invalid one takes room too, because its earlier zone may still be served. */
-  add(zone: ZoneDelegation): void {
-    const { name = "", creationTimestamp = "" } = zone.metadata;
-    const isKept = wasServed(zone) || this.#configured.some((each) => isDelegationOf(zone, each));
-    this.#candidates.set(name, { name, since: creationTimestamp, isKept });
-  }
-
-  /** @returns whether it had room that another one is waiting for */
-  delete(name: string): boolean {
-    return this.#candidates.delete(name) && !this.#refused.delete(name) && this.#refused.size > 0;
-  }
-
-  /** Why a ZoneDelegation that was added must not be served, if so. */
-  refusal(name: string): string | undefined {
-    if (this.#fits(this.#candidates.get(name)!)) return void this.#refused.delete(name);
+  /** Decides whether a ZoneDelegation fits, and records and logs a refusal. @returns the reason if it does not fit */
+  admit(name: string): string | undefined {
+    if (this.#fits(this.#candidates.get(name)!)) {
+      this.#refused.delete(name);
+      return undefined;
+    }
     const problem = this.#describe(name);
     if (!this.#refused.has(name)) this.#log.warn("a ZoneDelegation exceeds the memory budget", { problem });
     this.#refused.add(name);
@@ -76,6 +77,18 @@ export class ZoneBudget {
 
   isRefused(name: string): boolean {
     return this.#refused.has(name);
+  }
+
+  /** Forgets a deleted ZoneDelegation. @returns whether others are waiting for room */
+  forget(name: string): boolean {
+    this.#refused.delete(name);
+    return this.#refused.size > 0;
+  }
+
+  /** Whether an update stores a decision. This replica may have made another one, before it had seen the same objects. */
+  isDecision(old: ZoneDelegation, zone: ZoneDelegation): boolean {
+    if (this.#candidates.size <= this.#zonesMax) return false;
+    return wasServed(old) !== wasServed(zone) || acceptance(old)?.reason !== acceptance(zone)?.reason;
   }
 
   get #zonesMax(): number {
@@ -95,9 +108,12 @@ export class ZoneBudget {
   }
 }
 
+function acceptance({ status }: ZoneDelegation): Condition | undefined {
+  return findCondition(status?.conditions, "Accepted");
+}
+
 /** k8gb writes no conditions, and an object that has become invalid keeps its DNS servers. */
 function wasServed(zone: ZoneDelegation): boolean {
-  const { conditions, dnsServers = [] } = zone.status ?? {};
-  const isAccepted = findCondition(conditions, "Accepted")?.status === "True";
-  return isAccepted || dnsServers.length > 0 || delegatedPairs(zone).length > 0;
+  const hasServers = (zone.status?.dnsServers?.length ?? 0) > 0;
+  return acceptance(zone)?.status === "True" || hasServers || delegatedPairs(zone).length > 0;
 }

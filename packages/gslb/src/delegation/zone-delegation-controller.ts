@@ -108,13 +108,21 @@ export class ZoneDelegationController {
       this.controller.enqueue(objectKey(zone.metadata));
   }
 
+  /** Whether an update needs a reconcile. Most status updates do not, because a reconcile has written them. */
+  isRelevantUpdate(old: ZoneDelegation, zone: ZoneDelegation): boolean {
+    return (
+      !deepEqual(old.spec, zone.spec) ||
+      !deepEqual(old.metadata.finalizers, zone.metadata.finalizers) ||
+      old.metadata.deletionTimestamp !== zone.metadata.deletionTimestamp ||
+      this.#options.budget?.isDecision(old, zone) === true
+    );
+  }
+
   /** Calls `observe` for all objects at startup. */
   observeAll(): void {
-    const { served, cache, budget } = this.#options;
-    const zones = cache.zones.lister.list();
-    for (const zone of zones) budget?.add(zone);
+    const { served, cache } = this.#options;
     served.batch(() => {
-      for (const zone of zones) this.observe(zone);
+      for (const zone of cache.zones.lister.list()) this.observe(zone);
     });
   }
 
@@ -126,8 +134,7 @@ export class ZoneDelegationController {
    */
   observe(zone: ZoneDelegation): string | undefined {
     const name = zone.metadata.name ?? "";
-    this.#options.budget?.add(zone);
-    const refusal = this.#options.budget?.refusal(name);
+    const refusal = this.#options.budget?.admit(name);
     if (refusal !== undefined) {
       // This replica may have served it before it saw the objects that come first.
       this.#stopServing(name);
@@ -168,7 +175,7 @@ export class ZoneDelegationController {
     if (zone === undefined) {
       // An object from DNS_ZONES is recreated and may still be delegated, so keep serving its zone.
       if (!this.#isConfigured(name)) this.#stopServing(name);
-      if (this.#options.budget?.delete(name) === true) this.#enqueueUnserved();
+      if (this.#options.budget?.forget(name) === true) this.#enqueueUnserved();
       this.#objects.forget(name);
       return undefined;
     }

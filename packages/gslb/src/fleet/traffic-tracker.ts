@@ -67,7 +67,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     this.#expiry = new WallClockTimer(clock, tasks.signal, refresh);
     watcher.on("change", refresh);
     reports.on("change", (zone) => this.refresh(zone));
-    members.on("change", refresh);
+    members.on("change", (zone) => this.refresh(zone));
     servedZones.on("change", refresh);
     standings.on("change", (zone) => this.refresh(zone));
     peers.on("reachabilityChange", ({ zone }) => this.refresh(zone));
@@ -106,7 +106,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     return [...new Set(older.map(({ geoTag }) => geoTag))].sort();
   }
 
-  /** @param only the zone of an event. A lost peer causes one for each zone, so each must not recompute them all. */
+  /** @param only limits the refresh to this zone if possible, because losing a peer emits one event per zone */
   refresh(only?: string): void {
     const { geoTag, watcher, peers, members, servedZones } = this.#options;
     const now = this.#clock.now();
@@ -116,8 +116,11 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     const local = activeOf(this.#local);
     const before = this.#zones;
     const isPartial =
-      only !== undefined && before.has(only) && now < this.#nextChangeAt && deepEqual(local, localBefore);
-    const zones = isPartial ? [only] : servedZones.zones.map(canonicalName);
+      only !== undefined &&
+      servedZones.holder(only) !== undefined &&
+      now < this.#nextChangeAt &&
+      deepEqual(local, localBefore);
+    const zones = isPartial ? [canonicalName(only)] : servedZones.zones.map(canonicalName);
     const refreshed = new Map(zones.map((zone) => [zone, this.#statusOf(zone, local, now)]));
     this.#zones = isPartial ? new Map([...before, ...refreshed]) : refreshed;
 

@@ -263,7 +263,9 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   return {
     cache,
     budget,
-    zoneBudget: config.budget && new ZoneBudget(runtime.log, config.budget, config.zones),
+    zoneBudget:
+      config.budget &&
+      new ZoneBudget(runtime.log, { limits: config.budget, configured: config.zones, zones: cache.zones }),
     networkBudgets,
     endpointAdmission,
     events,

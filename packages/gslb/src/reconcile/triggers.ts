@@ -34,7 +34,7 @@ export interface TriggerTargets {
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;
   readonly gslbs: GslbController;
-  readonly zones: Pick<ZoneDelegationController, "enqueueAll"> & {
+  readonly zones: Pick<ZoneDelegationController, "enqueueAll" | "isRelevantUpdate"> & {
     readonly controller: Pick<ZoneDelegationController["controller"], "enqueue">;
   };
   readonly publisher: Pick<ZonePublisher, "touch" | "enqueue">;
@@ -223,11 +223,7 @@ function watchZones({ tasks, cache, zones }: TriggerTargets, restoreZones: () =>
   cache.zones.addHandler({
     onAdd: (zone) => zones.controller.enqueue(zone.metadata.name ?? ""),
     onUpdate(old, zone) {
-      const isSame =
-        deepEqual(old.spec, zone.spec) &&
-        deepEqual(old.metadata.finalizers, zone.metadata.finalizers) &&
-        old.metadata.deletionTimestamp === zone.metadata.deletionTimestamp;
-      if (!isSame) zones.controller.enqueue(zone.metadata.name ?? "");
+      if (zones.isRelevantUpdate(old, zone)) zones.controller.enqueue(zone.metadata.name ?? "");
     },
     onMerge: ({ key }) => zones.controller.enqueue(key),
     onDelete(zone) {

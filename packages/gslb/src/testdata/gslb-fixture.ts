@@ -118,7 +118,7 @@ export function createGslbFixture(): GslbFixture {
     async start() {
       await api.clock.outcome(cache.start(tasks));
       await api.clock.outcome(registerInitialClaims(cache, gslbs, api.runtime.log));
-      const zones = { enqueueAll() {}, controller: { enqueue() {} } };
+      const zones = { isRelevantUpdate: () => true, enqueueAll() {}, controller: { enqueue() {} } };
       watchCluster(
         { clock: api.clock, tasks, cache, gslbs, zones, publisher: { touch() {}, enqueue() {} } },
         async () => {},

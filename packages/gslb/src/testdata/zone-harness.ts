@@ -10,7 +10,7 @@ import type { OwnAddresses } from "../delegation/discovery/own-dns-addresses.ts"
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { ZoneBudget } from "../delegation/zone-budget.ts";
+import { ZoneBudget, type ZoneBudgetOptions } from "../delegation/zone-budget.ts";
 import { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePair } from "../names/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
@@ -83,6 +83,13 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     list: () => [...objects.values()],
     keys: () => objects.keys(),
   };
+  const addSummaries: ZoneBudgetOptions["zones"]["addSummaries"] = (_name, summaryOf) => ({
+    get size() {
+      return objects.size;
+    },
+    get: (name) => summaryOf(objects.get(name)!),
+    values: () => new Map(Array.from(objects, ([name, zone]) => [name, summaryOf(zone)])).values(),
+  });
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
   const served = new ServedZones({
@@ -133,7 +140,13 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     served,
-    budget: config.budget && new ZoneBudget(runtime.log, config.budget, config.zones),
+    budget:
+      config.budget &&
+      new ZoneBudget(runtime.log, {
+        limits: config.budget,
+        configured: config.zones,
+        zones: { addSummaries },
+      }),
     drains: () => options.drains ?? [],
     config,
     members,
