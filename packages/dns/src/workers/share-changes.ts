@@ -2,7 +2,7 @@ import type { SharedAuthority, SharedZone } from "../server/shared-authority.ts"
 
 /** What a worker needs to follow the authority. Sending all zones for each new one would take quadratic time and memory. */
 export interface ShareChange {
-  /** It has only the zones that are new or were replaced. */
+  /** The shared state, with only new or replaced zones. */
   readonly shared: SharedAuthority;
   readonly removedOrigins: readonly string[];
 }

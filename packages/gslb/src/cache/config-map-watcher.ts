@@ -53,8 +53,9 @@ export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
     this.#namespace = namespace;
     this.#metadata = this.#informer.addSummaries("metadata", ({ metadata }) => metadata);
     const changed = (): void => {
-      this.#hasUnreportedChange = this.#cancelPause !== undefined;
-      if (this.#hasUnreportedChange) return;
+      const isPaused = this.#cancelPause !== undefined;
+      this.#hasUnreportedChange = isPaused;
+      if (isPaused) return;
       const pauseMs = Math.min(pauseMsMax, Math.floor(this.#metadata.size * pauseMsPerObject));
       if (batchesChanges && pauseMs > 0)
         this.#cancelPause = runtime.clock.after(pauseMs, () => {

@@ -65,7 +65,7 @@ const dampedReportIntervalMs = 59_000;
 const removedPeerLifetimeMs = 600_000;
 
 interface StandingTrackerEvents {
-  /** The standing of this zone has changed, or of any zone. */
+  /** A zone's standing has changed. `zone` is undefined if any zone's may have. */
   change: [zone: string | undefined];
 }
 
@@ -137,7 +137,7 @@ export class StandingTracker extends EventEmitter<StandingTrackerEvents> {
     }
   }
 
-  /** @param only the zone of an event. A lost peer causes one for each zone, so each must not update them all. */
+  /** @param only limits the update to this zone if possible, because losing a peer emits one event per zone */
   #update({ isChanged = false, only }: { isChanged?: boolean; only?: string } = {}): void {
     const { failbackWatcher } = this.#options;
     const time = this.#clock.read();

@@ -325,7 +325,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     });
   }
 
-  /** The object counts as omitted until the informer's first list. It takes no room, because what it displaced could not be fetched again. */
+  /**
+   * The object counts as omitted until the informer's first list. It is charged 0 bytes, because objects that it
+   * would evict cannot be fetched again while the API server is down.
+   */
   restoreOmission(informer: object, saved: SavedOmission): void {
     const tracked = this.#tracked.get(informer);
     if (tracked === undefined) return;
@@ -334,7 +337,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.omitted.set(saved.key, "returning");
   }
 
-  /** The newest informer of a kind. An older one is still stopping after a change of the served version. */
+  /** The newest informer of a kind that Gslbs refer to. An older one is still stopping after a change of the served version. */
   #trackedKind({ group, plural }: KindOfInformer): Tracked | undefined {
     return [...this.#tracked.values()].findLast(
       ({ informer: { type } }) => type.group === group && type.plural === plural,
