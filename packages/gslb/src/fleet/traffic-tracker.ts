@@ -132,7 +132,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
       ...dampings.filter((until) => until > now),
     ];
     this.#nextChangeAt = times.reduce((first, time) => Math.min(first, time), Infinity);
-    this.#expiry.set([this.#nextChangeAt]);
+    this.#expiry.set(this.#nextChangeAt);
     for (const [zone, { state }] of refreshed)
       this.#emitChanges(zone, before.get(zone)?.state ?? steadyTraffic, state);
     this.emit("refresh", refreshed);

@@ -3,7 +3,7 @@ import type { Clock } from "@meridian/runtime";
 /** Timers follow the monotonic clock, so a step of the wall clock is noticed only after this long. */
 const waitMsMax = 60_000;
 
-/** Calls a function at the earliest of some wall-clock times, or sooner. The function must set the times again. */
+/** Calls a function at a wall-clock time, or sooner. The function must set the time again. */
 export class WallClockTimer {
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
@@ -17,9 +17,9 @@ export class WallClockTimer {
     signal.addEventListener("abort", () => this.#cancel?.(), { once: true });
   }
 
-  set(times: readonly number[]): void {
+  set(time: number): void {
     this.#cancel?.();
-    const waitMs = Math.min(...times) - this.#clock.now();
+    const waitMs = time - this.#clock.now();
     if (waitMs === Infinity || this.#signal.aborted) return;
     this.#cancel = this.#clock.after(Math.min(Math.max(1, waitMs), waitMsMax), this.#action);
   }

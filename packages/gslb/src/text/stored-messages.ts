@@ -36,7 +36,7 @@ const hostRejection = /(?:^|; )host (\S+) is (?:invalid|not in a delegated zone|
 /** The hosts that an `Accepted` message names as rejected. None if it starts with a problem of the whole Gslb. */
 export function rejectedHostsIn(message: string): readonly string[] {
   if (!message.startsWith("host ")) return [];
-  return Array.from(message.matchAll(hostRejection), ([, host = ""]) => host);
+  return hostRejectionsIn(message).map(({ host }) => host);
 }
 
 /** The part of an `Accepted` message about each rejected host. The last one may be truncated. */
