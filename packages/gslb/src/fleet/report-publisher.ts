@@ -65,7 +65,7 @@ export class ReportPublisher {
     const text = records.join();
     if (text === (this.#published.get(key) ?? "")) return false;
     // A zone's members can change before it has a view. Another refresh follows once it has one.
-    if (!this.#options.publisher.setMetadata(zone, label, records)) return false;
+    if (!this.#options.publisher.setMetadata(zone, label, records, "observation")) return false;
     this.#published.set(key, text);
     return true;
   }

@@ -14,6 +14,7 @@ import type { PeerReports } from "../reports/peer-reports.ts";
 import type { StandingTracker } from "../standing/standing-tracker.ts";
 import type { ZoneStanding } from "../standing/zone-standing.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { textHash } from "../text/text-hash.ts";
 import { localDrains, type LocalDrain } from "./local-drains.ts";
 import { WallClockTimer } from "./wall-clock-timer.ts";
 import { zoneDrains, type PeerFacts, type ZoneDrains } from "./zone-drains.ts";
@@ -55,6 +56,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
   readonly #expiry: WallClockTimer;
   #zones: ReadonlyMap<string, ZoneStatus> = new Map();
   #local: readonly LocalDrain[] = [];
+  #requestsDigest: number | undefined;
   /** When the next drain or damping of any zone ends or moves on, in wall-clock milliseconds. */
   #nextChangeAt = Infinity;
 
@@ -92,6 +94,16 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     return this.#options.standings.failbacks;
   }
 
+  /** A digest of the ConfigMaps of the active drains and failback requests that this cluster stores. */
+  get requestsDigest(): number {
+    return (this.#requestsDigest ??= textHash(
+      [...this.#local, ...this.failbacks]
+        .flatMap(({ state, object }) => (state === "active" ? [object.metadata.resourceVersion] : []))
+        .sort()
+        .join(),
+    ));
+  }
+
   /** The geo tags of the peers that cannot learn of drains: k8gb and older versions. */
   get peersWithoutDrains(): readonly string[] {
     const peers = [...this.#zones.values()].flatMap((zone) => zone.peers);
@@ -113,6 +125,7 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
     const hasPeerKey = peers.key !== undefined;
     const localBefore = activeOf(this.#local);
     this.#local = localDrains(watcher.objects, { geoTag, geoTags: members.geoTags, hasPeerKey, now });
+    this.#requestsDigest = undefined;
     const local = activeOf(this.#local);
     const before = this.#zones;
     const isPartial =

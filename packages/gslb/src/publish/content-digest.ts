@@ -1,7 +1,8 @@
 import { hash as digest } from "node:crypto";
 import type { RecordSet } from "@meridian/dns";
 
-export type OwnerKind = "host" | "metadata";
+/** An `observation` is metadata about the peers, which each replica collects by itself. */
+export type OwnerKind = "host" | "metadata" | "observation";
 
 /**
  * An incremental digest of record sets by owner name. Replacing one owner takes constant time, and the digest does not
@@ -9,7 +10,13 @@ export type OwnerKind = "host" | "metadata";
  */
 export class ContentDigest {
   readonly #sum = Buffer.alloc(32);
+  readonly #localSum = Buffer.alloc(32);
   readonly #hostSum = Buffer.alloc(32);
+  readonly #sumsOf: Readonly<Record<OwnerKind, readonly Buffer[]>> = {
+    host: [this.#sum, this.#localSum, this.#hostSum],
+    metadata: [this.#sum, this.#localSum],
+    observation: [this.#sum],
+  };
   readonly #owners = new Map<string, string>();
 
   /**
@@ -32,14 +39,19 @@ export class ContentDigest {
     return this.#sum.toString("hex");
   }
 
-  /** Like `text`, without the metadata. */
+  /** Like `text`, without the observations. */
+  get localText(): string {
+    return this.#localSum.toString("hex");
+  }
+
+  /** Like `text`, for the hosts alone. */
   get hostsText(): string {
     return this.#hostSum.toString("hex");
   }
 
   /** XOR both adds and removes a hash. */
   #toggle(hash: string, kind: OwnerKind): void {
-    for (const sum of kind === "host" ? [this.#sum, this.#hostSum] : [this.#sum])
+    for (const sum of this.#sumsOf[kind])
       for (let index = 0; index < hash.length; index += 1) sum[index]! ^= hash.charCodeAt(index);
   }
 }

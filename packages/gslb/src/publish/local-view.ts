@@ -101,9 +101,9 @@ export class LocalView {
     return this.#zone?.serial;
   }
 
-  /** The digests of the content and of its hosts alone, including changes that have no serial yet. */
+  /** The digests of the content without observations and of its hosts alone, including changes that have no serial yet. */
   get digests(): { readonly view: string; readonly hosts: string } {
-    return { view: this.#digest.text, hosts: this.#digest.hostsText };
+    return { view: this.#digest.localText, hosts: this.#digest.hostsText };
   }
 
   /** Replaces an owner's record sets. Call `touch` to publish them. An empty list removes the owner. */

@@ -25,6 +25,7 @@ import { shortenMiddle } from "../text/short-text.ts";
 import type { ChallengeSource } from "./challenge-source.ts";
 import { ChangeScheduler, type ChangeSchedulerOptions } from "./change-scheduler.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
+import type { OwnerKind } from "./content-digest.ts";
 import { LiveZone } from "./live-zone.ts";
 import { LocalView } from "./local-view.ts";
 import type { Claim, RecordSource } from "./record-claims.ts";
@@ -214,12 +215,12 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
    *
    * @returns false if the zone has not been added, so that nothing was set
    */
-  setMetadata(zone: string, label: string, data: readonly string[]): boolean {
+  setMetadata(zone: string, label: string, data: readonly string[], kind: OwnerKind = "metadata"): boolean {
     const view = this.#zones.get(canonicalName(zone))?.view;
     if (view === undefined) return false;
     const name = metadataName(label, zone);
     if (name.length > nameLengthMax) return true;
-    view.set(name, data.length === 0 ? [] : [{ name, type: "TXT", ttl: 0, data }], "metadata");
+    view.set(name, data.length === 0 ? [] : [{ name, type: "TXT", ttl: 0, data }], kind);
     if (this.#isOpen) view.touch();
     return true;
   }

@@ -11,7 +11,10 @@ export interface ReplicaState {
   readonly isRestored: boolean;
   /** The newest serial of the `_localtargets` zone that it has seen in the API server. */
   readonly serial?: number | undefined;
-  /** A digest of its `_localtargets` zone, and of the names of the zones that it serves. */
+  /**
+   * A digest of what it publishes from the API server's data: its `_localtargets` zone, drains, failback requests and zone
+   * names. The outages of peers are left out, because two current replicas can have seen different ones.
+   */
   readonly view: string;
   /** A digest of the targets and policies in that zone. */
   readonly hosts: string;
@@ -35,7 +38,7 @@ export function outdatedPart(own: ReplicaState, sibling: ReplicaState): "view" |
   const hasMissedTime = own.isRestored && !sibling.isRestored && !hasLostEarlier(sibling, own);
   const isBehind = hasLostEarlier(own, sibling) || hasMissedTime || (own.isCatchingUp && isSiblingCurrent);
   if (!isBehind || hasNewerSerial(own, sibling)) return undefined;
-  // A replica that started during a total outage has seen other outages of its peers, which its view reports.
+  // A replica that started during a total outage has seen other outages of its peers, which its hosts' reports reflect.
   const comparesViews = sibling.lostSeconds === 0 || !(own.isRestored || sibling.isRestored);
   if (own.hosts !== sibling.hosts || (comparesViews && own.view !== sibling.view)) return "view";
   return own.answers === sibling.answers ? undefined : "answers";

@@ -165,6 +165,8 @@ export class SiblingMonitor {
     if (newer !== undefined && this.#status !== "outdated")
       log.error("another replica has newer data; dropping all DNS queries until this one has caught up", {
         replica: formatEndpoint(newer.server),
+        zone: newer.zone,
+        differs: newer.comparison.difference?.part ?? "serial",
       });
     else if (newer === undefined && this.#status === "outdated") log.info("answering DNS queries again");
     this.#status = newer === undefined ? "answering" : "outdated";

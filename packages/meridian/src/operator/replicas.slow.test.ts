@@ -18,11 +18,12 @@ import {
   viewTransferServer,
   type Operator,
 } from "@meridian/gslb";
-import { configMapType, endpointSliceType, serviceType } from "@meridian/kube";
+import { configMapType } from "@meridian/kube";
 import type { Simulation } from "@meridian/runtime/sim";
 import type { Cluster } from "../playground/cluster/cluster.ts";
 import {
   createBackend,
+  createDnsService,
   createGslb,
   createIngress,
   createPeerKey,
@@ -204,34 +205,8 @@ test("a new leader continues the serial, and peers keep receiving its changes", 
   assert.equal(answered(us.authority), "192.0.2.1 198.51.100.1");
 });
 
-const endpointOf = (address: string) => ({ addresses: [address], conditions: { ready: true } });
-
-/** Creates the Service and EndpointSlice through which the replicas in eu discover each other. */
-async function prepareDnsService(
-  { client }: Cluster,
-  replicas: readonly string[] = [addresses.eu, addresses.second],
-): Promise<void> {
-  const labels = { "app.kubernetes.io/name": "coredns" };
-  const ports = [{ name: "udp-53", port: 53, protocol: "UDP" as const }];
-  await client.create(serviceType, {
-    apiVersion: "v1",
-    kind: "Service",
-    metadata: { namespace: "k8gb", name: "k8gb-coredns", labels },
-    spec: { ports },
-  });
-  await client.create(endpointSliceType, {
-    apiVersion: "discovery.k8s.io/v1",
-    kind: "EndpointSlice",
-    addressType: "IPv4" as const,
-    metadata: {
-      namespace: "k8gb",
-      name: "k8gb-coredns-1",
-      labels: { "kubernetes.io/service-name": "k8gb-coredns" },
-    },
-    endpoints: replicas.map(endpointOf),
-    ports: [...ports, { name: "tcp-53", port: 53, protocol: "TCP" }],
-  });
-}
+const prepareDnsService = ({ client }: Cluster, replicas = [addresses.eu, addresses.second] as string[]) =>
+  createDnsService(client, replicas);
 
 test("a follower forwards a NOTIFY to the leader, once", async () => {
   // The poll interval is so long that only a NOTIFY causes a change. us knows one replica, as behind a load balancer.

@@ -89,3 +89,27 @@ export async function createPeerKey(client: KubeClient): Promise<void> {
     stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
   });
 }
+
+/** Creates the Service and EndpointSlice through which the replicas at these addresses discover each other. */
+export async function createDnsService(client: KubeClient, replicas: readonly string[]): Promise<void> {
+  const labels = { "app.kubernetes.io/name": "coredns" };
+  const ports = [{ name: "udp-53", port: 53, protocol: "UDP" as const }];
+  await client.create(serviceType, {
+    apiVersion: "v1",
+    kind: "Service",
+    metadata: { namespace: "k8gb", name: "k8gb-coredns", labels },
+    spec: { ports },
+  });
+  await client.create(endpointSliceType, {
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4" as const,
+    metadata: {
+      namespace: "k8gb",
+      name: "k8gb-coredns-1",
+      labels: { "kubernetes.io/service-name": "k8gb-coredns" },
+    },
+    endpoints: replicas.map((address) => ({ addresses: [address], conditions: { ready: true } })),
+    ports: [...ports, { name: "tcp-53", port: 53, protocol: "TCP" }],
+  });
+}

@@ -31,7 +31,7 @@ export interface Replicas {
 
 interface Inputs extends Pick<
   Sources,
-  "cache" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica" | "serials"
+  "cache" | "fleet" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica" | "serials"
 > {
   readonly snapshot: Pick<LocalSnapshot, "ageSeconds" | "informers">;
   readonly tasks: TaskScope;
@@ -44,6 +44,7 @@ export function assembleReplicas(
   { client, config, authority, dnsClient, hostname }: OperatorOptions,
   {
     cache,
+    fleet,
     peers,
     servedZones,
     leadership,
@@ -88,7 +89,7 @@ export function assembleReplicas(
     contentOf(zone) {
       const { view, hosts } = publisher.viewDigests(zone);
       return {
-        view: `${textHash(zones().toSorted().join())}/${view}`,
+        view: `${textHash(zones().toSorted().join())}/${fleet.requestsDigest}/${view}`,
         hosts,
         answers: String(answerMonitor.digest(zone)),
         contacts: standings.contacts(zone),
