@@ -33,6 +33,7 @@ import { AddressCache } from "../references/addresses/address-cache.ts";
 import { dnsReplicasIn, readySiblings } from "../replicas/dns-replicas.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import { replicaQuery, type QueryReplica } from "../replicas/query-replica.ts";
+import { drainAnnotations } from "../reports/drain-move.ts";
 import { drainLabel } from "../reports/drain-object.ts";
 import { failbackLabel } from "../reports/failback-object.ts";
 import { PeerClocks, type PeerClocksOptions } from "../reports/peer-clocks.ts";
@@ -201,16 +202,16 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   });
 
   // The fleet as a whole.
-  const watchRequests = (label: string): ConfigMapWatcher =>
+  const watchRequests = (label: string, annotations: readonly string[]): ConfigMapWatcher =>
     new ConfigMapWatcher(runtime, {
       client,
       namespace,
       selector: { labelSelector: label },
-      transform: (object) => trimRequest(object, label),
+      transform: (object) => trimRequest(object, label, annotations),
       batchesChanges: true,
     });
-  const drains = watchRequests(drainLabel);
-  const failbackWatcher = watchRequests(failbackLabel);
+  const drains = watchRequests(drainLabel, drainAnnotations);
+  const failbackWatcher = watchRequests(failbackLabel, []);
   const query = (session: PeerSession, name: string) =>
     queryText(session, { dnsClient, name, deadlineMs, signal: tasks.signal });
   const clocks = new PeerClocks(runtime.clock, { geoTag, peers, query });

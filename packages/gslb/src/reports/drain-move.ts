@@ -1,7 +1,7 @@
 import { parseGoDuration, parseTime, type ConfigMap } from "@meridian/kube";
 import type { Drain } from "../decide/traffic/traffic-state.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { authorAnnotations, drainAuthor } from "./drain-object.ts";
+import { authorAnnotations, drainAuthor, nameServerAnnotation } from "./drain-object.ts";
 import { shown } from "./request-fields.ts";
 
 /** Annotations, because released versions ignore a drain that has an unknown field. */
@@ -10,6 +10,13 @@ const names = {
   undrainMs: "meridian/undrain-over",
   startShare: "meridian/start-share",
 } as const;
+
+/** Every annotation that is read from a drain's ConfigMap. */
+export const drainAnnotations: readonly string[] = [
+  ...Object.values(names),
+  ...Object.values(authorAnnotations),
+  nameServerAnnotation,
+];
 
 /** How a drain begins and ends. Without a duration, it does so at once. */
 export interface DrainMove {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { localDrains, refusedDrains } from "../fleet/local-drains.ts";
 import { parseReport, reportRecords } from "../protocol/cluster-report.ts";
+import { drainAnnotations } from "./drain-move.ts";
 import { drainConfigMap, drainLabel, isDrainConfigMap, parseDrain } from "./drain-object.ts";
 import { localFailbacks } from "./failback-object.ts";
 import { trimRequest } from "./request-fields.ts";
@@ -136,6 +137,8 @@ test("a cached drain or failback request is small, and has the effect of the who
     { hosts: "a.x.com ." },
     { hosts: " " },
     { cluster: long },
+    { until: long },
+    { until: `2030-01-31 ${" ".repeat(1e6)}18:00:00.${"0".repeat(1e6)} UTC` },
     { note: long },
   ];
   const effect = (object: ConfigMap): unknown =>
@@ -151,10 +154,12 @@ test("a cached drain or failback request is small, and has the effect of the who
       const plain = stored("a", { ...base, ...data }, label);
       const annotations = {
         "meridian/drain-over": "10m",
+        "meridian/drained-by": long,
+        "meridian/note": long,
         "kubectl.kubernetes.io/last-applied-configuration": long,
       };
       const object = { ...plain, metadata: { ...plain.metadata, annotations }, binaryData: { a: long } };
-      const trimmed = trimRequest(object, label);
+      const trimmed = trimRequest(object, label, drainAnnotations);
       assert.deepEqual(effect(trimmed), effect(object));
       assert.ok(JSON.stringify(trimmed).length < 2000);
     }

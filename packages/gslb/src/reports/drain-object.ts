@@ -9,7 +9,7 @@ export const drainLabel = "meridian/drain";
 
 /** Annotations, because released versions ignore a drain that has an unknown field. */
 export const authorAnnotations = { by: "meridian/drained-by", since: "meridian/drained-at" };
-const nameServerAnnotation = "meridian/drain-name-server";
+export const nameServerAnnotation = "meridian/drain-name-server";
 const authorLengthMax = 100;
 
 /** The content of a drain's ConfigMap. */
@@ -67,8 +67,8 @@ export function withDrainAuthor(
 export function drainAuthor({ metadata }: ConfigMap): { readonly by?: string; readonly since?: number } {
   const { annotations = {}, creationTimestamp = "" } = metadata;
   return omitUndefined({
-    by: annotations[authorAnnotations.by]?.slice(0, authorLengthMax) || undefined,
-    since: parseTime(annotations[authorAnnotations.since] ?? "") ?? parseTime(creationTimestamp),
+    by: annotations[authorAnnotations.by]?.trim().slice(0, authorLengthMax) || undefined,
+    since: parseTime(annotations[authorAnnotations.since]?.trim() ?? "") ?? parseTime(creationTimestamp),
   });
 }
 

@@ -70,7 +70,11 @@ function listItems(text: string): readonly string[] {
 }
 
 /** Keeps only what the operator reads. The result is accepted or refused as the whole object is. Never write it back. */
-export function trimRequest({ apiVersion, kind, metadata, data = {} }: ConfigMap, label: string): ConfigMap {
+export function trimRequest(
+  { apiVersion, kind, metadata, data = {} }: ConfigMap,
+  label: string,
+  annotationNames: readonly string[],
+): ConfigMap {
   const { labels = {}, annotations = {}, deletionTimestamp } = metadata;
   const fields = Object.entries(data).slice(0, cachedKeysMax);
   return {
@@ -81,7 +85,9 @@ export function trimRequest({ apiVersion, kind, metadata, data = {} }: ConfigMap
       ...omitUndefined({ deletionTimestamp }),
       labels: Object.fromEntries(Object.entries(labels).filter(([key]) => key === label)),
       annotations: Object.fromEntries(
-        Object.entries(annotations).filter(([key]) => key.startsWith("meridian/")),
+        Object.entries(annotations)
+          .filter(([key]) => annotationNames.includes(key))
+          .map(([key, text]) => [key, trimText(text)]),
       ),
     },
     data: Object.fromEntries(fields.map(([key, text]) => [key, trimField(key.toLowerCase(), text)])),
@@ -89,11 +95,15 @@ export function trimRequest({ apiVersion, kind, metadata, data = {} }: ConfigMap
 }
 
 function trimField(field: string, text: string): string {
-  // A valid time can have any length.
-  if (field === "until") return text;
-  if (field !== "hosts") return shortText(text.trim(), cachedLengthMax);
+  // A valid time can have any number of spaces and decimal places. Those that `shown` quotes are kept.
+  if (field === "until") return trimText(text.replace(/(\s{80})\s+|([.,]\d{80})\d+/g, "$1$2"));
+  if (field !== "hosts") return trimText(text);
   const spellings = groupBy(listItems(text), canonicalName).slice(0, hostsMax + 1);
   return spellings.map(([host]) => shortText(host, cachedLengthMax)).join();
+}
+
+function trimText(text: string): string {
+  return shortText(text.trim(), cachedLengthMax);
 }
 
 export function distinctHosts(hosts: readonly string[]): readonly string[] {
