@@ -9,7 +9,7 @@ export const reconciledAnnotations: readonly string[] = [
 ];
 
 /** The `meridian/` annotations that mean nothing on a Gslb, and are probably misspelled. */
-export function unknownAnnotations({ metadata }: KubeObject): readonly string[] {
+export function unknownAnnotations({ metadata }: Pick<KubeObject, "metadata">): readonly string[] {
   return Object.keys(metadata.annotations ?? {})
     .filter((name) => isCopiedAnnotation(name) && !reconciledAnnotations.includes(name))
     .sort();

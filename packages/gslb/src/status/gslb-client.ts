@@ -78,15 +78,15 @@ export class GslbClient {
   }
 
   /**
-   * The API server keeps labels and annotations that a status update lacks, but removes them from `managedFields`, so that
-   * server-side apply no longer prunes them. Long maps are not read, because decoding them would delay other namespaces.
+   * The API server keeps metadata that a status update lacks, but removes it from `managedFields`, so that
+   * server-side apply no longer prunes it. Long maps are not read, because decoding them would delay other namespaces.
    */
   async #metadataToSend(gslb: Gslb, signal: AbortSignal): Promise<ObjectMeta | undefined> {
     if (!isTrimmed(gslb, "metadata") || truncatedMapOf(gslb) !== undefined) return gslb.metadata;
     const whole = await wholeGslb(this.#options.client, gslb, signal);
     if (whole === undefined) return undefined;
-    const { labels = {}, annotations = {} } = whole.metadata;
-    return { ...gslb.metadata, labels, annotations };
+    const { labels = {}, annotations = {}, finalizers = [], ownerReferences = [] } = whole.metadata;
+    return { ...gslb.metadata, labels, annotations, finalizers, ownerReferences };
   }
 
   /** Comparing a large status takes tens of milliseconds, so other work runs after each field. */

@@ -86,6 +86,25 @@ test("a served Gslb keeps its host and its metadata, whatever labels and annotat
   );
 });
 
+const ownerOf = (name: string) => ({ apiVersion: "example.com/v1", kind: "Owner", name, uid: name });
+
+for (const [part, metadata] of Object.entries({
+  finalizers: { finalizers: numbered("example.com/finalizer-", 20_000) },
+  owners: { ownerReferences: numbered("owner", 5_000).map(ownerOf) },
+  "unknown annotations": { annotations: { ...exposed, "meridian/dense": dense.dense } },
+}))
+  test(`a served Gslb keeps its host although its ${part} outgrow the caches`, async () => {
+    const { client, settle, patch, gslb, ignored, assertFollowsHealth } = await open();
+    await settle(createIngress(client(), "app"));
+    await settle(createGslb(client(), "app", { strategy, annotations: exposed }));
+    await patch(gslbType, { metadata });
+    await assertFollowsHealth("app");
+    const stored = await gslb();
+    assert.deepEqual([stored.metadata, ignored()], [{ ...stored.metadata, ...metadata }, []]);
+    const isReported = JSON.stringify(stored.status).includes("annotation meridian/dense is unknown");
+    assert.equal(isReported, "annotations" in metadata);
+  });
+
 test("a status write includes the annotations that the cache drops, so that they keep their field manager", async (t) => {
   const { client, settle, answer } = await open();
   const writes = t.mock.method(client(), "updateStatus");

@@ -1,8 +1,9 @@
 import type { ObjectMeta } from "@meridian/kube";
 import { canonicalName } from "../../names/dns-name.ts";
-import { ownAnnotations } from "../../resources/gslb-annotations.ts";
+import { unknownAnnotations } from "../../policy/known-annotations.ts";
+import { checkedAnnotationsMax, ownAnnotations } from "../../resources/gslb-annotations.ts";
 import type { EmbeddedIngress, Gslb } from "../../resources/gslb.ts";
-import { migratedLabel, migrationRequestedLabel } from "../../resources/legacy-gslb.ts";
+import { migratedLabel, migrationFinalizer, migrationRequestedLabel } from "../../resources/legacy-gslb.ts";
 import { omitUndefined } from "../../resources/omit-undefined.ts";
 import { statusHosts } from "../../names/status-hosts.ts";
 import { newHostsMax, type TrimmedGslb } from "../../resources/trimmed-gslb.ts";
@@ -40,15 +41,28 @@ export function trimGslb(gslb: Gslb): Gslb {
 }
 
 function neededMetadata(metadata: ObjectMeta): ObjectMeta {
-  const { labels = {}, annotations: _all, ...rest } = metadata;
+  const { labels = {}, annotations: _all, finalizers, ownerReferences, ...rest } = metadata;
   return {
     ...rest,
     labels: omitUndefined({
       [migratedLabel]: labels[migratedLabel],
       [migrationRequestedLabel]: labels[migrationRequestedLabel],
     }),
-    annotations: ownAnnotations({ metadata }) ?? {},
+    annotations: neededAnnotations(metadata),
+    ...omitUndefined({
+      finalizers: finalizers?.filter((name) => name === migrationFinalizer),
+      ownerReferences: ownerReferences?.filter(({ controller }) => controller === true),
+    }),
   };
+}
+
+/** Unknown annotations are only named in a warning, so the first few are kept without their values. */
+function neededAnnotations(metadata: ObjectMeta): Record<string, string> {
+  const annotations = { ...ownAnnotations({ metadata }) };
+  for (const [index, name] of unknownAnnotations({ metadata }).entries())
+    if (index < checkedAnnotationsMax) annotations[name] = "";
+    else delete annotations[name];
+  return annotations;
 }
 
 /** Keeps only host names, which are needed if the Ingress has another owner. The backends come from the stored Ingress. */
