@@ -15,7 +15,7 @@ export interface ReportPublisherOptions {
   readonly reports: Pick<PeerReports, "copyToPublish">;
   readonly servedZones: ServedZones;
   readonly hostStates: HostStates;
-  readonly publisher: Pick<ZonePublisher, "setMetadata" | "setLive">;
+  readonly publisher: Pick<ZonePublisher, "setMetadata" | "setObservation" | "setLive">;
 }
 
 /** Publishes this cluster's report and its hosts' reports: in the view for peers that transfer it, and live for the others. */
@@ -65,7 +65,7 @@ export class ReportPublisher {
     const text = records.join();
     if (text === (this.#published.get(key) ?? "")) return false;
     // A zone's members can change before it has a view. Another refresh follows once it has one.
-    if (!this.#options.publisher.setMetadata(zone, label, records, "observation")) return false;
+    if (!this.#options.publisher.setObservation(zone, label, records)) return false;
     this.#published.set(key, text);
     return true;
   }

@@ -215,7 +215,20 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
    *
    * @returns false if the zone has not been added, so that nothing was set
    */
-  setMetadata(zone: string, label: string, data: readonly string[], kind: OwnerKind = "metadata"): boolean {
+  setMetadata(zone: string, label: string, data: readonly string[]): boolean {
+    return this.#setInView(zone, { label, kind: "metadata" }, data);
+  }
+
+  /** Like `setMetadata`, for records about peers. Replicas do not compare them: see `viewDigests`. */
+  setObservation(zone: string, label: string, data: readonly string[]): boolean {
+    return this.#setInView(zone, { label, kind: "observation" }, data);
+  }
+
+  #setInView(
+    zone: string,
+    { label, kind }: { label: string; kind: OwnerKind },
+    data: readonly string[],
+  ): boolean {
     const view = this.#zones.get(canonicalName(zone))?.view;
     if (view === undefined) return false;
     const name = metadataName(label, zone);
