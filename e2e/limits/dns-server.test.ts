@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { test } from "node:test";
+import { run } from "../../test/support/command.ts";
+import { dig } from "../../test/support/dig.ts";
+import { eventually } from "../../test/support/eventually.ts";
+import { freePort, freePorts } from "../../test/support/free-port.ts";
+import {
+  describeLimits,
+  folder,
+  server,
+  start,
+  startLargePrimary,
+  untilLogged,
+  zoneHead,
+} from "./harness.ts";
+
+await describeLimits("meridian dns", () => {
+  test("a secondary refuses a zone over its limit, and serves its other zones", async () => {
+    const [primaryPort = 0, port = 0] = await freePorts(2);
+    await using _primary = await startLargePrimary("large.test", primaryPort);
+    await writeFile(`${folder}/small.zone`, zoneHead);
+    const zones = [
+      { origin: "small.test", file: "small.zone" },
+      { origin: "large.test", primaries: [{ server: `${server}:${primaryPort}`, key: "meridian-peers" }] },
+    ];
+    const config = {
+      listen: [`${server}:${port}`],
+      keys: [{ file: "peers.key" }],
+      transfersIn: { memoryMiB: 2 },
+      zones,
+    };
+    await writeFile(`${folder}/secondary.yaml`, JSON.stringify(config));
+    await using container = await start("dns --config /data/secondary.yaml");
+    await untilLogged(container, /refused a zone transfer that is too large/);
+    await eventually("the other zone is served", async () => {
+      assert.deepEqual((await dig({ server, port, name: "www.small.test" })).addresses, ["192.0.2.1"]);
+    });
+  });
+
+  test("a zone file that does not fit is refused, and one that fits can be reloaded repeatedly", async () => {
+    const port = await freePort();
+    const write = (version: number, length: number): Promise<void> => {
+      const hosts = Array.from({ length }, (_, index) => `h${index} A 192.0.2.${version}\n`);
+      return writeFile(`${folder}/file.zone`, `$ORIGIN file.test.\n${zoneHead}${hosts.join("")}`);
+    };
+    const command = `dns --zone-file /data/file.zone --listen ${server}:${port} --workers 1`;
+    const refusal = "/data/file.zone: the zone does not fit in the memory limit of 160 MiB; .* raise";
+    const served = async (): Promise<unknown> =>
+      (await dig({ server, port, name: "h0.file.test" })).addresses;
+    await write(1, 200_000);
+    await using container = await start(command, 160);
+    await untilLogged(container, /^Serving/m);
+    await write(2, 1_200_000);
+    await container.signal("SIGHUP");
+    await untilLogged(container, new RegExp(`${refusal}.*reload failed`));
+    assert.deepEqual(await served(), ["192.0.2.1"]);
+    await using tooLarge = await start(command, 160);
+    assert.equal(await tooLarge.exited, 1, tooLarge.log());
+    assert.match(tooLarge.log(), new RegExp(refusal));
+    for (const count of [1, 2, 3]) {
+      await write(2 + count, 200_000);
+      await container.signal("SIGHUP");
+      await untilLogged(container, new RegExp(`(configuration reloaded[^]*){${count}}`));
+      assert.deepEqual(await served(), [`192.0.2.${2 + count}`]);
+    }
+  });
+
+  test("updates stop growing a zone at the memory limit, and the acknowledged ones survive a restart", async () => {
+    const port = await freePort();
+    await writeFile(`${folder}/dynamic.zone`, zoneHead);
+    const updates = [{ key: "meridian-peers", match: "subdomain" }];
+    const zones = [{ origin: "dynamic.test", file: "dynamic.zone", journal: "dynamic.updates", updates }];
+    const config = {
+      listen: [`${server}:${port}`],
+      workers: 1,
+      tcp: { questionOctetsMax: 65_535 },
+      keys: [{ file: "peers.key" }],
+      zones,
+    };
+    await writeFile(`${folder}/dynamic.yaml`, JSON.stringify(config));
+    const send = async (lines: readonly string[]): Promise<boolean> => {
+      const stdin = [`server ${server} ${port}`, "zone dynamic.test", ...lines, "send", ""].join("\n");
+      return (await run("nsupdate", ["-v", "-t", "60", "-k", `${folder}/peers.key`], { stdin })).code === 0;
+    };
+    const text = ` "${"x".repeat(250)}"`.repeat(8);
+    const batch = (at: number): string[] => [
+      `add b${at}.dynamic.test 60 A 192.0.2.2`,
+      ...Array.from({ length: 28 }, (_, index) => `add h${index}.b${at}.dynamic.test 60 TXT${text}`),
+    ];
+    await using container = await start("dns --config /data/dynamic.yaml", 128);
+    await untilLogged(container, /^Serving/m);
+    let accepted = 0;
+    while (await send(batch(accepted))) accepted++;
+    await untilLogged(container, /of the 40 MiB for all primary zones.*primaryZones.memoryMiB.*dynamic.test/);
+    assert.ok(accepted > 400, `${accepted} updates`);
+    assert.ok(await send(["delete b0.dynamic.test"]));
+    assert.equal(await container.stop(), 0);
+
+    await using restarted = await start("dns --config /data/dynamic.yaml", 128);
+    await untilLogged(restarted, /^Serving/m);
+    for (const [at, expected] of [
+      [0, []],
+      [accepted - 1, ["192.0.2.2"]],
+      [accepted, []],
+    ] as const)
+      assert.deepEqual((await dig({ server, port, name: `b${at}.dynamic.test` })).addresses, expected);
+  });
+});
