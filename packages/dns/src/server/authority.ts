@@ -111,8 +111,9 @@ export class Authority {
   requests: RequestPipeline | undefined;
   /**
    * Called when the result of `share` changes, such as when a zone is added or removed. Not called for record changes.
+   * `origin` is set if only that zone has changed.
    */
-  onShareChanged: (() => void) | undefined;
+  onShareChanged: ((origin?: string) => void) | undefined;
   /** The server cookie secrets. A random secret is used until others are set. */
   readonly cookieSecrets: CookieSecrets;
   /** The lease that the publisher of reserved names may hold, so that they expire if it stops. Requires `clock`. */
@@ -247,7 +248,7 @@ export class Authority {
     this.#zones.set(zone.origin, { zone, generation: ++this.#generation });
     zone.tree.view.reserved = new ReservedNameMatcher(this.#reservedIn(zone));
     this.#core.setZone(zone.tree.view);
-    this.onShareChanged?.();
+    this.onShareChanged?.(zone.origin);
   }
 
   #reservedIn(zone: Zone): ReservedNames {
@@ -262,7 +263,7 @@ export class Authority {
     present.zone.tree.servedBy = undefined;
     this.#zones.delete(key);
     this.#core.removeZone(key);
-    this.onShareChanged?.();
+    this.onShareChanged?.(key);
     return true;
   }
 
@@ -298,12 +299,15 @@ export class Authority {
   /**
    * Returns the state that worker threads answer from. They see record changes automatically. Share it again whenever
    * `onShareChanged` is called.
+   *
+   * @param only leaves out all zones but this one, which is given as `onShareChanged` received it
    */
-  share(): SharedAuthority {
+  share(only?: string): SharedAuthority {
+    const served = only === undefined ? [...this.#zones.values()] : [this.#zones.get(only) ?? []].flat();
     return {
       seed: this.#seed,
-      zones: [...this.#zones].map(([origin, { zone, generation }]) => ({
-        origin,
+      zones: served.map(({ zone, generation }) => ({
+        origin: zone.origin,
         memory: zone.tree.memory,
         generation,
         reservedNames: this.#reservedIn(zone),

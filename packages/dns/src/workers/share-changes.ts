@@ -7,14 +7,31 @@ export interface ShareChange {
   readonly removedOrigins: readonly string[];
 }
 
-export function shareChange(before: readonly SharedZone[], shared: SharedAuthority): ShareChange {
-  const generations = new Map(before.map(({ origin, generation }) => [origin, generation]));
-  const zones = shared.zones.filter(({ origin, generation }) => {
-    const isKnown = generations.get(origin) === generation;
-    generations.delete(origin);
-    return !isKnown;
-  });
-  return { shared: { ...shared, zones }, removedOrigins: [...generations.keys()] };
+/** The zones that the workers have been sent. */
+export class SentZones {
+  readonly #zones: Map<string, SharedZone>;
+
+  constructor({ zones }: SharedAuthority) {
+    this.#zones = new Map(zones.map((zone) => [zone.origin, zone]));
+  }
+
+  /**
+   * @param only the one origin that `shared` covers, if it does not cover all
+   * @returns what to send, and the memory of the zones that it replaces or removes
+   */
+  update(shared: SharedAuthority, only?: string): { change: ShareChange; releasedBytes: number } {
+    const removed = new Set(only === undefined ? this.#zones.keys() : [only]);
+    for (const { origin } of shared.zones) removed.delete(origin);
+    const zones = shared.zones.filter(
+      ({ origin, generation }) => this.#zones.get(origin)?.generation !== generation,
+    );
+    let releasedBytes = 0;
+    for (const origin of [...removed, ...zones.map((zone) => zone.origin)])
+      releasedBytes += this.#zones.get(origin)?.memory.byteLength ?? 0;
+    for (const origin of removed) this.#zones.delete(origin);
+    for (const zone of zones) this.#zones.set(zone.origin, zone);
+    return { change: { shared: { ...shared, zones }, removedOrigins: [...removed] }, releasedBytes };
+  }
 }
 
 /** A worker's version of the authority's shared state. */

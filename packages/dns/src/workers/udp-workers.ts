@@ -17,7 +17,7 @@ import type { QueryLogRing } from "../server/query-log-ring.ts";
 import type { QueryLog } from "../server/query-log.ts";
 import { counterSlots, type SharedAuthority } from "../server/shared-authority.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
-import { shareChange } from "./share-changes.ts";
+import { SentZones } from "./share-changes.ts";
 import { SocketWorker, type ThreadIndex } from "./socket-worker.ts";
 import type { DeferredMessage } from "./udp-thread.ts";
 import { sumCounters, type WorkerCounters } from "./worker-control.ts";
@@ -25,8 +25,8 @@ import type { ToWorker } from "./worker-messages.ts";
 
 /** The part of an `Authority` that `UdpWorkers` needs. */
 export interface SharingAuthority {
-  share(): SharedAuthority;
-  onShareChanged: (() => void) | undefined;
+  share(only?: string): SharedAuthority;
+  onShareChanged: ((origin?: string) => void) | undefined;
 }
 
 /** The options of `UdpWorkers`. */
@@ -79,15 +79,13 @@ export class UdpWorkers {
     this.#options = options;
     if (options.paused === true) Atomics.store(this.#paused, 0, 1);
     const collector = new GarbageCollector(releasedBytesMax);
-    let { zones } = authority.share();
-    collector.setZones(zones);
+    const sent = new SentZones(authority.share());
     const before = authority.onShareChanged;
-    authority.onShareChanged = () => {
-      before?.();
-      const shared = authority.share();
-      this.#post({ kind: "share", change: shareChange(zones, shared) });
-      zones = shared.zones;
-      collector.setZones(zones);
+    authority.onShareChanged = (origin) => {
+      before?.(origin);
+      const { change, releasedBytes } = sent.update(authority.share(origin), origin);
+      this.#post({ kind: "share", change });
+      collector.release(releasedBytes);
       // The caller may still refer to a replaced zone.
       runtime.clock.after(0, () => collector.collectIfDue());
     };
