@@ -34,7 +34,7 @@ import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
 import { ServedZones } from "./zones/served-zones.ts";
-import { zoneLimits } from "./zones/zone-memory.ts";
+import { zoneLimits, type ZoneLimits } from "./zones/zone-memory.ts";
 
 /** Settings that are fixed when the listeners are created. Changing one requires a restart. */
 const fixedSettings = [
@@ -192,8 +192,11 @@ export class DnsService implements AsyncDisposable {
       proxies,
       queryLog: log,
     });
-    await this.#openZones(workers);
-    const prepared = await this.#prepare(settings);
+    const limits = await this.#openZones(workers);
+    const prepared = await this.#prepare(settings, stopping);
+    // Checked before the journals are replayed, because acknowledged updates must not prevent a start.
+    const problem = workers && limits.workerProblem(prepared.zones.length);
+    if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
     await this.#apply(prepared, stopping);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
     const { identity } = prepared.credentials;
@@ -220,7 +223,7 @@ export class DnsService implements AsyncDisposable {
     if (settings.metrics !== undefined) await this.#serveMetrics(workers, log);
   }
 
-  async #openZones(workers: UdpWorkers | undefined): Promise<void> {
+  async #openZones(workers: UdpWorkers | undefined): Promise<ZoneLimits> {
     const runtime = this.#runtime;
     const authority = this.#authority;
     const { clock, log } = runtime;
@@ -271,12 +274,13 @@ export class DnsService implements AsyncDisposable {
       transfer: transfers.answer,
       rateLimit: authority.rateLimit,
     });
+    return limits;
   }
 
-  async #prepare(settings: DnsSettings): Promise<Prepared> {
+  async #prepare(settings: DnsSettings, signal?: AbortSignal): Promise<Prepared> {
     const problems: string[] = [];
     const credentials = await readCredentials(settings, problems, this.#runtime.log);
-    const zones = await this.#zones.prepare(settings, credentials, problems);
+    const zones = await this.#zones.prepare(settings, { credentials, signal }, problems);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
     return { settings, credentials, zones };
   }

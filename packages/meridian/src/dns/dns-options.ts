@@ -50,7 +50,7 @@ export const servingOptions: readonly OptionDefinition[] = [
     value: "N",
     group: "Server options",
     help: "UDP worker threads per listen address",
-    default: "CPU cores minus one, at least 1",
+    default: "CPU cores minus one, fewer under a low memory limit, at least 1",
   },
   {
     name: "datapath",

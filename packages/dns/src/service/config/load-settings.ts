@@ -3,7 +3,9 @@ import { dirname, resolve } from "node:path";
 import { systemCodeOf, type Network } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
 import { expandWildcards } from "../node/listen-endpoint.ts";
+import { processMemory } from "../node/process-memory.ts";
 import { DnsServiceError } from "../service-error.ts";
+import { defaultWorkers } from "../zones/zone-memory.ts";
 import type { DnsSettings } from "./dns-settings.ts";
 import { readDnsConfig, threadsMax, type DnsConfig } from "./read-dns-config.ts";
 
@@ -37,7 +39,8 @@ export async function resolveDnsSettings(
   config: DnsConfig,
 ): Promise<DnsSettings> {
   const listen = await expandWildcards(network, config.listen ?? []);
-  const workers = config.workers ?? Math.max(1, availableParallelism() - 1);
+  const machine = { cores: availableParallelism(), limitBytes: processMemory().limitBytes };
+  const workers = config.workers ?? defaultWorkers(machine, listen.length);
   return { ...defaults, ...config, listen, workers: Math.min(workersMaxFor(listen.length), workers) };
 }
 

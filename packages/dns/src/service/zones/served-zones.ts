@@ -97,15 +97,22 @@ export class ServedZones implements AsyncDisposable {
   /**
    * Loads and validates the zones, except their journals, without changing what is served. If this adds to `problems`,
    * the result must not be applied.
+   *
+   * @throws the signal's reason
    */
   async prepare(
     settings: DnsSettings,
-    credentials: DnsCredentials,
+    {
+      credentials,
+      signal,
+    }: { readonly credentials: DnsCredentials; readonly signal: AbortSignal | undefined },
     problems: string[],
   ): Promise<readonly PreparedZone[]> {
     const prepared = new Map<string, PreparedZone>();
     let readBytes = (this.#readBytes = 0);
     const checkMemory = (zoneBytes: number, nextBytes: number): void => {
+      // It is called throughout a large file, so it also ends the read.
+      signal?.throwIfAborted();
       this.#readBytes = readBytes + zoneBytes + nextBytes;
       this.#options.limits.checkLoad(readBytes + zoneBytes, nextBytes);
     };
@@ -120,11 +127,13 @@ export class ServedZones implements AsyncDisposable {
             this.#served.size === 0
               ? ""
               : ". A reload needs room for the old and the new version of each changed zone, so a restart may also help";
-          problems.push(`${each.file.path}: ${dnsErrorText(error)}${restart}`);
+          const others = prepared.size < 2 ? "" : `. The ${prepared.size} zones before it count too`;
+          problems.push(`${each.file.path}: ${dnsErrorText(error)}${others}${restart}`);
           // The memory is exhausted, so the remaining files would fail too.
           return [];
         }
       }
+      signal?.throwIfAborted();
       if (zone === undefined) continue;
       if ("zone" in zone && zone.isNew) readBytes += zone.zone.tree.usedOctets;
       const origin = originOf(zone);

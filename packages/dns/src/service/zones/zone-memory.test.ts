@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { zoneLimits, type ZoneLimits } from "./zone-memory.ts";
+import { defaultWorkers, zoneLimits, type ZoneLimits } from "./zone-memory.ts";
 
 const mebibyte = 2 ** 20;
 
@@ -39,4 +39,22 @@ test("a small zone can be reloaded although a fixed limit is used up", () => {
   const limits = limitsOf({ served: 100 }, { memoryMiB: 100 });
   limits.checkLoad(mebibyte / 2, 0);
   assert.throws(() => limits.checkLoad(mebibyte, 0), { code: "TooLarge" });
+});
+
+test("the workers need more room beside many zones", () => {
+  assert.equal(limitsOf({ live: 215, garbage: 30 }).workerProblem(1), undefined);
+  assert.match(
+    limitsOf({ live: 215 }).workerProblem(6_000)!,
+    /UDP worker threads do not fit in .* 256 MiB; serve fewer/,
+  );
+  assert.equal(limitsOf({ live: 215 }, { memoryMiB: 100 }).workerProblem(6_000), undefined);
+});
+
+test("the default number of workers follows the cores, within half of the memory", () => {
+  const workers = (cores: number, limitMiB: number, endpoints = 1): number =>
+    defaultWorkers({ cores, limitBytes: limitMiB * mebibyte }, endpoints);
+  assert.deepEqual(
+    [workers(1, 4096), workers(32, 4096), workers(32, 256), workers(32, 256, 2), workers(32, 48)],
+    [1, 31, 4, 2, 1],
+  );
 });

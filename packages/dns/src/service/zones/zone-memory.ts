@@ -8,6 +8,8 @@ const mebibyte = 2 ** 20;
 /** What the server takes without zones, including the garbage of a transfer. */
 const baseBytes = 76 * mebibyte;
 const workerBytes = 12 * mebibyte;
+/** The most that a worker takes while it starts and warms up. */
+const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
 const limitBytesMin = 16 * mebibyte;
 /** For the kernel's own memory, and for what is allocated between two checks. */
 const marginBytes = 3 * mebibyte;
@@ -29,8 +31,16 @@ export interface ZoneLimits {
    * @throws DnsError `TooLarge`
    */
   checkLoad(readBytes: number, nextBytes: number): void;
+  /** Why the UDP workers would not fit beside the zones that have been read, if so. */
+  workerProblem(zoneCount: number): string | undefined;
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
+}
+
+/** One for each core but the main thread's, unless they would take over half of the memory. */
+export function defaultWorkers(machine: { cores: number; limitBytes: number }, endpoints: number): number {
+  const fitting = Math.floor(machine.limitBytes / 2 / workerStartBytes.base / Math.max(1, endpoints));
+  return Math.max(1, Math.min(machine.cores - 1, fitting));
 }
 
 /** Limits each kind of zone to its `memoryMiB` setting, or else to the memory that the rest of the server leaves. */
@@ -45,9 +55,10 @@ export function zoneLimits(
   staticZoneBytes: () => number,
 ): ZoneLimits {
   const { limitBytes, collector } = memory;
+  const limitText = `the memory limit of ${Math.round(limitBytes / mebibyte)} MiB`;
   // Workers that would not even fit must be idle, or unused by the datapath.
-  const threadBytes = Math.min(workers * listen.length * workerBytes, limitBytes / 4);
-  const freeBytes = limitBytes - baseBytes - threadBytes;
+  const forAllWorkers = (bytes: number): number => Math.min(workers * listen.length * bytes, limitBytes / 4);
+  const freeBytes = limitBytes - baseBytes - forAllWorkers(workerBytes);
   const onRelease = (bytes: number): void => {
     collector.release(bytes);
     // The caller may still refer to the memory.
@@ -72,24 +83,30 @@ export function zoneLimits(
   primary.open(staticZoneBytes);
 
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
-  const checkProcess = (nextBytes: number): void => {
+  const fitsProcess = (nextBytes: number): boolean => {
     const spareBytes = (): number => limitBytes - marginBytes - nextBytes - memory.neededBytes();
-    if (spareBytes() >= 0) return;
+    if (spareBytes() >= 0) return true;
     // Earlier versions of the zones may still await collection.
     collector.collect();
     // Without some room, every following check would collect again.
-    if (spareBytes() >= mebibyte) return;
-    throw new DnsError(
-      "TooLarge",
-      `the zone does not fit in the memory limit of ${Math.round(limitBytes / mebibyte)} MiB; shrink the zone, or raise the memory limit`,
-    );
+    return spareBytes() >= mebibyte;
   };
+  const isMeasured = primaryZones?.memoryMiB === undefined;
   return {
     secondary,
     primary,
     checkLoad(readBytes, nextBytes) {
-      if (primaryZones?.memoryMiB === undefined) checkProcess(nextBytes);
-      else if (readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
+      if (isMeasured && !fitsProcess(nextBytes))
+        throw new DnsError(
+          "TooLarge",
+          `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
+        );
+      if (!isMeasured && readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
+    },
+    workerProblem(zoneCount) {
+      const bytes = forAllWorkers(workerStartBytes.base + zoneCount * workerStartBytes.perZone);
+      if (!isMeasured || fitsProcess(bytes)) return undefined;
+      return `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
     },
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
