@@ -131,6 +131,7 @@ export type { RefreshBounds } from "./transfer/refresh-times.ts";
 export { ZoneNotifier } from "./transfer/zone-notifier.ts";
 export type { NotifiedZone, NotifierCounters, NotifyTarget } from "./transfer/zone-notifier.ts";
 export { AnswerSigner } from "./dnssec/answer-signer.ts";
+export { signatureCacheBytes } from "./dnssec/signature-cache.ts";
 export type { AnswerSignerOptions, SigningCounters } from "./dnssec/answer-signer.ts";
 export type { ZoneSigning } from "./dnssec/online-signer.ts";
 export { ZoneKeys } from "./dnssec/zone-keys.ts";

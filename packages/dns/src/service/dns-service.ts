@@ -10,6 +10,7 @@ import {
   RateLimit,
   registerDnsMetrics,
   serveDns,
+  signatureCacheBytes,
   TlsIdentityFiles,
   TransferPolicy,
   TransferServer,
@@ -229,18 +230,15 @@ export class DnsService implements AsyncDisposable {
     const { clock, log } = runtime;
     const client = this.#closing.use(new DnsClient(runtime));
     const notifier = this.#closing.use(new ZoneNotifier(runtime, { client }));
-    const limits = zoneLimits(
-      { clock, memory: processMemory() },
-      this.#settings,
-      () => this.#zones?.staticZoneBytes ?? 0,
-    );
+    const memory = processMemory();
+    const limits = zoneLimits({ clock, memory }, this.#settings, () => this.#zones?.staticZoneBytes ?? 0);
     const updates = await UpdateServer.open(runtime, { authority, zones: [], memory: limits.primary });
     const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
     const transferClient = new ZoneTransferClient(runtime, {
       ...this.#settings.transfersIn,
       settingsPath: "transfersIn",
     });
-    const answers = new AnswerSigner({ clock });
+    const answers = new AnswerSigner({ clock, cacheOctetsMax: signatureCacheBytes(memory.limitBytes) });
     this.#parts = {
       updates,
       transfersOut: transfers,

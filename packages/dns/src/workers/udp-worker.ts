@@ -4,6 +4,7 @@ import { silentLogger, type Clock } from "@meridian/runtime";
 import { MmsgBatch, nodeRuntime, type DeferMmsg } from "@meridian/runtime/node";
 import { AnswerSigner } from "../dnssec/answer-signer.ts";
 import { OnlineSigner, type ZoneSigning } from "../dnssec/online-signer.ts";
+import { signatureCacheBytes } from "../dnssec/signature-cache.ts";
 import { nameToText } from "../name/name.ts";
 import { AnswerCore } from "../server/answer-core.ts";
 import { answerProxied } from "../server/proxy-datagrams.ts";
@@ -26,6 +27,7 @@ const port = parentPort;
 const start = workerData as WorkerStart;
 const control = new WorkerControl(start.control);
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
+const memoryLimitBytes = process.constrainedMemory() || Infinity;
 
 /** When the current batch arrived. This is precise enough for rate limits and cookies, and saves clock reads. */
 let receivedMs = runtime.clock.now();
@@ -34,7 +36,7 @@ const clock: Clock = { ...runtime.clock, now: () => receivedMs };
 // Raise V8's inlining limits so that the query path compiles as one unit. The flags apply to the whole process, since
 // there are none per thread. Each compilation, also of other code, then takes longer and up to about 30 MiB, which a
 // small container cannot spare.
-if ((process.constrainedMemory() || Infinity) >= 2 ** 30) {
+if (memoryLimitBytes >= 2 ** 30) {
   setFlagsFromString("--max-inlined-bytecode-size=2000");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=10000");
   setFlagsFromString("--max-inlined-bytecode-size-absolute=10000");
@@ -51,7 +53,10 @@ collector.setZones(start.shared.zones);
 const share = new FollowedShare(start.shared);
 // `workerData` lives as long as the thread, and would keep the first version of every zone.
 Reflect.deleteProperty(start, "shared");
-const signer = new AnswerSigner(runtime);
+const signer = new AnswerSigner({
+  clock: runtime.clock,
+  cacheOctetsMax: signatureCacheBytes(memoryLimitBytes),
+});
 for (const signing of start.signings) sign(signing);
 answerUntilEnd();
 

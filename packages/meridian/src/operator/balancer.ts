@@ -7,6 +7,7 @@ import {
   RateLimit,
   registerDnsMetrics,
   serveDns,
+  signatureCacheBytes,
   TsigKeyring,
   ZoneTransferClient,
   type ZoneSigning,
@@ -137,7 +138,10 @@ export async function startBalancer(
       dnsClient,
       meter: new ControllerMetrics(registry),
       signing: {
-        answers: new AnswerSigner({ clock: runtime.clock }),
+        answers: new AnswerSigner({
+          clock: runtime.clock,
+          cacheOctetsMax: signatureCacheBytes(settings.budget?.memoryBytes ?? Infinity),
+        }),
         onSigning: threads && forwardSigning(threads),
       },
       onKeys: ({ tsig, cookies }) => {
