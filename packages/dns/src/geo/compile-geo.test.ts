@@ -13,9 +13,10 @@ const networksOf = (length: number, places: number) =>
     Array.from({ length }, (_, at) => [`10.${at >> 8}.${at & 255}.0/24`, { datacenter: `d${at % places}` }]),
   );
 
+/** Counts the pauses that do not announce an allocation. */
 async function pausesOf(inputs: Omit<GeoInputs, "fields">): Promise<number> {
   let pauses = 0;
-  await compileGeo({ fields, ...inputs }, async () => void pauses++);
+  await compileGeo({ fields, ...inputs }, async (nextBytes) => void (nextBytes === undefined && pauses++));
   return pauses;
 }
 

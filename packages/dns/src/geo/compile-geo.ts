@@ -5,7 +5,7 @@ import type { GeoState } from "./geo-state.ts";
 import { geoTagId } from "./geo-tag.ts";
 import { importMmdb } from "./import-mmdb.ts";
 import type { MmdbFile } from "./mmdb-file.ts";
-import { recordsBetweenPauses, TrieBuilder, type TrieReference } from "./trie-builder.ts";
+import { recordsBetweenPauses, TrieBuilder, type Pause, type TrieReference } from "./trie-builder.ts";
 
 /** The sources of location data for {@link compileGeo}. */
 export interface GeoInputs {
@@ -50,13 +50,13 @@ const embeddings: readonly { readonly head: readonly number[]; readonly prefix: 
 
 /**
  * Merges the database and the map into one trie per address family. Each leaf is a location that differs by `fields` or
- * tags. `pause` is awaited every few milliseconds.
+ * tags. `pause` is awaited every few milliseconds, and is given the size of a large allocation before it happens.
  *
  * @throws DnsError `BadGeoData` if the database is corrupt
  */
 export async function compileGeo(
   { fields, database, map, trusted }: GeoInputs,
-  pause: () => Promise<void> = async () => {},
+  pause: Pause = async () => {},
 ): Promise<GeoState> {
   const wanted = [...new Set([...fields, ...placeFields(map)])];
   const places = new PlaceTable(wanted.length);
@@ -95,7 +95,7 @@ function withEmbeddings(builder: TrieBuilder, v6: TrieReference, v4: TrieReferen
 
 async function trustTries(
   trusted: readonly GeoNetwork[],
-  pause: () => Promise<void>,
+  pause: Pause,
 ): Promise<NonNullable<GeoState["trusted"]>> {
   const builder = new TrieBuilder();
   const rootOf = (octetCount: 4 | 16, base: TrieReference): TrieReference =>
@@ -126,7 +126,7 @@ async function networkTrie(
     readonly map: GeoMap | undefined;
     readonly wanted: readonly string[];
     readonly places: PlaceTable;
-    readonly pause: () => Promise<void>;
+    readonly pause: Pause;
   },
 ): Promise<TrieReference> {
   const networks = (given.map?.networks ?? []).filter(({ octetCount }) => octetCount === given.octetCount);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DnsError } from "../dns-error.ts";
 import { writeMmdb } from "../testdata/mmdb-writer.ts";
 import { GeoSelector } from "./geo-selector.ts";
 import { GeoSource, type GeoProblem, type WatchedFile } from "./geo-source.ts";
@@ -11,7 +12,12 @@ class FakeFile implements WatchedFile {
   failure: Error | undefined;
   /** Runs during a read, to simulate a concurrent write. */
   duringRead: (() => void) | undefined;
+  hasRoom = true;
   #version = 0;
+
+  readonly checkMemory = (): void => {
+    if (!this.hasRoom) throw new DnsError("TooLarge", "no room");
+  };
 
   constructor(path: string) {
     this.path = path;
@@ -207,4 +213,32 @@ test("the previous source's database replaces a corrupt one, and map changes sti
   second.map.write("networks: { 192.0.2.0/24: us }");
   await second.source.refresh();
   assert.equal(second.chosen(), "us");
+});
+
+test("a database that does not fit in memory leaves the last one in use, and is tried again after 30 polls", async () => {
+  const { database, map, source, chosen } = open();
+  map.write("{}");
+  database.write(databaseOf("eu"));
+  await source.refresh();
+  database.write(databaseOf("us"));
+  database.hasRoom = false;
+  await source.refresh();
+  database.hasRoom = true;
+  for (let poll = 0; poll < 30; poll++) await source.refresh();
+  assert.deepEqual(
+    [chosen(), source.status.problems.map(({ message }) => message)],
+    ["eu", ["the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use"]],
+  );
+  await source.refresh();
+  assert.deepEqual([chosen(), source.status.problems], ["us", []]);
+});
+
+test("a smaller database replaces one that did not fit at the next poll", async () => {
+  const { database, source, chosen } = open();
+  for (const datacenter of ["eu", "us"]) {
+    database.hasRoom = datacenter === "us";
+    database.write(databaseOf(datacenter));
+    await source.refresh();
+  }
+  assert.equal(chosen(), "us");
 });

@@ -1,5 +1,5 @@
 import { messageOf, type Clock } from "@meridian/runtime";
-import { dnsErrorText } from "../dns-error.ts";
+import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { compileGeo } from "./compile-geo.ts";
 import { isEmptyGeoMap, parseGeoMap, type GeoMap } from "./geo-map.ts";
 import type { GeoNetwork } from "./geo-network.ts";
@@ -19,6 +19,10 @@ export interface WatchedFile {
    * previous version, which stays in memory while this one loads.
    */
   read(options?: { readonly isText: boolean; readonly heldBytes?: number }): Promise<Uint8Array>;
+  /** Called while a new database is compiled. @throws DnsError `TooLarge` unless this much more memory is free */
+  readonly checkMemory?: (nextBytes: number) => void;
+  /** Called after a database has been loaded or refused, with about the size of the garbage that this has left. */
+  readonly release?: (bytes: number) => void;
 }
 
 /** The input files and callbacks of a {@link GeoSource}. */
@@ -143,6 +147,7 @@ export class GeoSource {
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
     if ((hasNewMap || this.#mustPublish) && !hasNewDatabase) await this.#compileWithLastGood();
+    if (databaseBytes !== undefined) this.#options.database?.release?.(databaseBytes.length);
     const problems = this.#problems();
     const reported = JSON.stringify(problems);
     if (reported !== this.#reported) this.#options.onProblems(problems);
@@ -168,11 +173,12 @@ export class GeoSource {
 
   async #loadDatabase(bytes: Uint8Array): Promise<boolean> {
     try {
-      await this.#compile(new MmdbFile(bytes));
+      await this.#compile(new MmdbFile(bytes), this.#options.database?.checkMemory);
       this.#unusableDatabase = undefined;
       return true;
     } catch (error) {
-      this.#unusableDatabase = dnsErrorText(error);
+      if (isOutOfMemory(error)) this.#databaseFile?.fail(error);
+      else this.#unusableDatabase = dnsErrorText(error);
       return false;
     }
   }
@@ -187,10 +193,13 @@ export class GeoSource {
     }
   }
 
-  /** @throws DnsError `BadGeoData`, in which case the current database stays in use */
-  async #compile(database: MmdbFile | undefined): Promise<void> {
+  /** @throws DnsError `BadGeoData` or `TooLarge`, in which case the current database stays in use */
+  async #compile(database: MmdbFile | undefined, checkMemory?: WatchedFile["checkMemory"]): Promise<void> {
     const { fields, trusted, onState } = this.#options;
-    const state = await compileGeo({ fields, database, map: this.#map, trusted }, () => this.#clock.sleep(0));
+    const state = await compileGeo({ fields, database, map: this.#map, trusted }, (nextBytes = 0) => {
+      checkMemory?.(nextBytes);
+      return this.#clock.sleep(0);
+    });
     this.#database = database;
     this.#mustPublish = false;
     onState(state);
@@ -232,6 +241,12 @@ export class GeoSource {
 }
 
 const notFound = "was not found";
+/** Each attempt to load a file that does not fit costs a full garbage collection. */
+const pollsBetweenAttempts = 30;
+
+function isOutOfMemory(error: unknown): boolean {
+  return error instanceof DnsError && error.code === "TooLarge";
+}
 
 interface FileState {
   readonly what: string;
@@ -248,6 +263,8 @@ class ChangingFile {
   cause = "";
   readonly #file: WatchedFile;
   #read: string | undefined;
+  #lastStamp: string | undefined;
+  #pollsToSkip = 0;
 
   constructor(file: WatchedFile) {
     this.#file = file;
@@ -261,6 +278,8 @@ class ChangingFile {
   async changed(options: Parameters<WatchedFile["read"]>[0]): Promise<Uint8Array | undefined> {
     try {
       const before = await this.#file.stamp();
+      if (before === this.#lastStamp && this.#pollsToSkip-- > 0) return undefined;
+      [this.#lastStamp, this.#pollsToSkip] = [before, 0];
       this.isMissing = before === undefined;
       this.cause = notFound;
       if (before === undefined || before === this.#read) return undefined;
@@ -270,9 +289,15 @@ class ChangingFile {
       this.#read = before;
       return bytes;
     } catch (error) {
-      this.isMissing = true;
-      this.cause = `cannot be read (${messageOf(error)})`;
+      this.fail(error);
       return undefined;
     }
+  }
+
+  /** Reports the file as unreadable. If memory was short, it is read again later, even if it has not changed. */
+  fail(error: unknown): void {
+    this.isMissing = true;
+    this.cause = `cannot be read (${messageOf(error)})`;
+    if (isOutOfMemory(error)) [this.#read, this.#pollsToSkip] = [undefined, pollsBetweenAttempts];
   }
 }

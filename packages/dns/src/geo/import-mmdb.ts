@@ -3,6 +3,7 @@ import type { MmdbFile } from "./mmdb-file.ts";
 import {
   recordsBetweenPauses,
   stepsBetweenPauses,
+  type Pause,
   type TrieBuilder,
   type TrieReference,
 } from "./trie-builder.ts";
@@ -20,8 +21,9 @@ const entered = 0x7fff_fffe;
 export async function importMmdb(
   builder: TrieBuilder,
   file: MmdbFile,
-  { leafOf, pause }: { readonly leafOf: (recordAt: number) => number; readonly pause: () => Promise<void> },
+  { leafOf, pause }: { readonly leafOf: (recordAt: number) => number; readonly pause: Pause },
 ): Promise<{ readonly v4: TrieReference; readonly v6: TrieReference }> {
+  await pause(4 * file.nodeCount);
   const made = new Int32Array(file.nodeCount).fill(unvisited);
   const leaves = new Map<number, TrieReference>();
   const resolve = (child: number): TrieReference => {

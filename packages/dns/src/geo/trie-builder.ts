@@ -3,6 +3,9 @@ export const stepsBetweenPauses: number = 20_000;
 /** So do this many records of a database, or networks of a map. */
 export const recordsBetweenPauses: number = 200;
 
+/** Awaited every few milliseconds, and with the size of each large allocation before it happens. It may throw. */
+export type Pause = (nextBytes?: number) => Promise<void>;
+
 /** A node index, or `~leaf`. */
 export type TrieReference = number;
 
@@ -66,10 +69,7 @@ export class TrieBuilder {
   async overlay(
     lowerRoot: TrieReference,
     upperRoot: TrieReference,
-    {
-      join,
-      pause,
-    }: { readonly join: (lower: number, upper: number) => number; readonly pause: () => Promise<void> },
+    { join, pause }: { readonly join: (lower: number, upper: number) => number; readonly pause: Pause },
   ): Promise<TrieReference> {
     // The last leaf that each node was merged with, and the result. A shared subtree can have exponentially many paths.
     const lastLeaf = new Int32Array(this.#count);
@@ -92,13 +92,13 @@ export class TrieBuilder {
   }
 
   /**
-   * Copies the reachable nodes into shared memory as Int32 pairs, mapping each leaf with `leafOf`. `pause` is awaited
-   * every few milliseconds.
+   * Copies the reachable nodes into shared memory as Int32 pairs, mapping each leaf with `leafOf`.
    */
   async freeze(
     roots: readonly TrieReference[],
-    { leafOf, pause }: { readonly leafOf: (leaf: number) => number; readonly pause: () => Promise<void> },
+    { leafOf, pause }: { readonly leafOf: (leaf: number) => number; readonly pause: Pause },
   ): Promise<{ readonly trie: SharedArrayBuffer; readonly roots: readonly TrieReference[] }> {
+    await pause(4 * this.#count);
     const mapped = new TrieBuilder(this.#count);
     const made = new Int32Array(this.#count).fill(absent);
     const mappedOf = (reference: TrieReference): TrieReference =>
@@ -121,6 +121,7 @@ export class TrieBuilder {
         if (++steps % stepsBetweenPauses === 0) await pause();
       }
     }
+    await pause(8 * mapped.#count);
     const trie = new SharedArrayBuffer(8 * mapped.#count);
     new Int32Array(trie).set(mapped.#nodes.subarray(0, 2 * mapped.#count));
     return { trie, roots: roots.map(mappedOf) };

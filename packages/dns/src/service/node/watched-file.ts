@@ -1,10 +1,14 @@
 import { readFile, stat } from "node:fs/promises";
 import { systemCodeOf } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
+import { DnsError } from "../../dns-error.ts";
 import type { WatchedFile } from "../../index.ts";
+import { hasRoom, processMemory } from "./process-memory.ts";
 
 /** The memory of a process that has no data. */
 const processMiB = 64;
+/** The least that a database takes while it is compiled, as a multiple of its size. */
+const loadFactor = 1.5;
 
 /**
  * A `WatchedFile` on the local file system. Its stamp includes the inode, so a file that is renamed into place counts
@@ -13,6 +17,9 @@ const processMiB = 64;
 export function watchedFile(path: string): WatchedFile {
   return {
     path,
+    checkMemory,
+    // Once the caller has returned, this collects the garbage if the process is near its limit.
+    release: (bytes) => void setImmediate(() => hasRoom(processMemory(), bytes)),
     async stamp() {
       try {
         const { ino, size, mtimeMs, ctimeMs } = await stat(path);
@@ -26,10 +33,21 @@ export function watchedFile(path: string): WatchedFile {
       const stats = await stat(path);
       // A GeoIP database may exceed the limit for input files, but a device may never end.
       if (options?.isText === true || !stats.isFile()) return readInputFile(path);
-      const neededMiB = processMiB + Math.floor(((options?.heldBytes ?? 0) + stats.size) / 2 ** 20);
+      const neededMiB =
+        processMiB + Math.floor(((options?.heldBytes ?? 0) + loadFactor * stats.size) / 2 ** 20);
       if (neededMiB > Math.max(processMiB, (process.constrainedMemory() || Infinity) / 2 ** 20))
         throw new RangeError(`a file of this size needs a memory limit of at least ${neededMiB} MiB`);
+      checkMemory(stats.size);
       return readFile(path);
     },
   };
+}
+
+function checkMemory(nextBytes: number): void {
+  const memory = processMemory();
+  if (hasRoom(memory, nextBytes)) return;
+  throw new DnsError(
+    "TooLarge",
+    `too little of the memory limit of ${Math.round(memory.limitBytes / 2 ** 20)} MiB is free; raise the limit, or use a smaller database`,
+  );
 }

@@ -2,7 +2,7 @@ import type { Clock } from "@meridian/runtime";
 import { DnsError } from "../../dns-error.ts";
 import { TransferMemory } from "../../index.ts";
 import type { DnsSettings } from "../config/dns-settings.ts";
-import type { ProcessMemory } from "../node/process-memory.ts";
+import { hasRoom, type ProcessMemory } from "../node/process-memory.ts";
 
 const mebibyte = 2 ** 20;
 /** What the server takes without zones, including the garbage of a transfer. */
@@ -11,8 +11,6 @@ const workerBytes = 12 * mebibyte;
 /** The most that a worker takes while it starts and warms up. */
 const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
 const limitBytesMin = 16 * mebibyte;
-/** For the kernel's own memory, and for what is allocated between two checks. */
-const marginBytes = 3 * mebibyte;
 /** Zones up to this size can be reloaded although updates to another zone have used up a fixed limit. */
 const smallLoadBytes = mebibyte / 2;
 /** A full collection is a pause that the reload of a small zone is not worth. */
@@ -83,20 +81,12 @@ export function zoneLimits(
   primary.open(staticZoneBytes);
 
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
-  const fitsProcess = (nextBytes: number): boolean => {
-    const spareBytes = (): number => limitBytes - marginBytes - nextBytes - memory.neededBytes();
-    if (spareBytes() >= 0) return true;
-    // Earlier versions of the zones may still await collection.
-    collector.collect();
-    // Without some room, every following check would collect again.
-    return spareBytes() >= mebibyte;
-  };
   const isMeasured = primaryZones?.memoryMiB === undefined;
   return {
     secondary,
     primary,
     checkLoad(readBytes, nextBytes) {
-      if (isMeasured && !fitsProcess(nextBytes))
+      if (isMeasured && !hasRoom(memory, nextBytes))
         throw new DnsError(
           "TooLarge",
           `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
@@ -105,7 +95,7 @@ export function zoneLimits(
     },
     workerProblem(zoneCount) {
       const bytes = forAllWorkers(workerStartBytes.base + zoneCount * workerStartBytes.perZone);
-      if (!isMeasured || fitsProcess(bytes)) return undefined;
+      if (!isMeasured || hasRoom(memory, bytes)) return undefined;
       return `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
     },
     discard(bytes) {
