@@ -12,6 +12,8 @@ export interface ObserverBudgetOptions {
   /** This cluster's geo tag. */
   readonly self: string;
   readonly limitBytes: () => number;
+  /** A witness has no cache setting to raise. */
+  readonly isWitness?: boolean;
   /** Called when a peer stops fitting. */
   readonly onRefused: (zone: string, message: string) => void;
 }
@@ -86,11 +88,14 @@ export class ObserverBudget {
   }
 
   #describe(zone: string, peer: string): string {
-    const { limit, limitBytes } = this.#options;
+    const { limit, limitBytes, isWitness = false } = this.#options;
+    const [subject, remedy] = isWitness
+      ? ["witness", "raise its memory limit"]
+      : ["operator", raiseCacheLimit];
     const neededBytes = this.#demands.reduce((sum, { bytes }) => sum + bytes, 0);
     return (
-      `the operator ${effects[limit](peer)} in ${zone}, because all peers together need ${mebibytesText(neededBytes)}, and the limit is ${mebibytesText(limitBytes())}; ` +
-      `remove meridian/health-check-from-outside from some Gslbs of the peers, or ${raiseCacheLimit}`
+      `the ${subject} ${effects[limit](peer)} in ${zone}, because all peers together need ${mebibytesText(neededBytes)}, and the limit is ${mebibytesText(limitBytes())}; ` +
+      `remove meridian/health-check-from-outside from some Gslbs of the peers, or ${remedy}`
     );
   }
 }

@@ -18,6 +18,7 @@ import { Peers } from "../peers/peers.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
 import { viewTransferServer } from "../publish/view-transfer-server.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
+import { witnessBudgets } from "./witness-budgets.ts";
 import type { WitnessConfig } from "./witness-config.ts";
 
 /** Options of `startWitness`. */
@@ -28,7 +29,7 @@ export interface WitnessOptions {
   readonly listen: readonly Endpoint[];
   /** The source address of queries to the clusters. Default: chosen by the kernel. */
   readonly from?: string | undefined;
-  /** The process's memory limit. A large one raises the limits on the clusters' zones. */
+  /** The process's memory limit. It limits the probes, and a large one raises the limits on the clusters' zones. */
   readonly memoryBytes?: number;
 }
 
@@ -69,6 +70,7 @@ export async function startWitness(
   const tasks = new TaskScope(log);
   closing.defer(() => tasks.close());
 
+  const memory = new PeerMemory(Math.max(peerBytesMin, defaultPeerBytes(memoryBytes)));
   const peers = new Peers(runtime, {
     ...defaultPeerTimeouts,
     dnsClient,
@@ -77,7 +79,7 @@ export async function startWitness(
     heartbeatMs,
     restartWindowSeconds,
     requiresAuthentication: true,
-    memory: new PeerMemory(Math.max(peerBytesMin, defaultPeerBytes(memoryBytes))),
+    memory,
     oversizedAdvice: {
       effect: "the cluster is not relayed",
       remedy: "raise the witness's memory limit, or remove hosts or records from the cluster",
@@ -112,6 +114,7 @@ export async function startWitness(
     transfers,
     deadlineMs: defaultPeerTimeouts.deadlineMs,
     isWithheld,
+    budgets: memoryBytes > 0 ? witnessBudgets(log, { self, memoryBytes, zones: memory }) : undefined,
     tasks,
   });
   tasks.startLoop("outside checks", runtime.clock, (signal) => outside.run(signal));
