@@ -115,11 +115,16 @@ function indexBytes(object: KubeObject, kind: string): number {
 export function jsonBytes(json: Uint8Array): number {
   const head = Buffer.from(json.subarray(0, typeFieldsBytesMax)).toString("latin1");
   const start = typeFields.exec(head)?.[0].length ?? 0;
+  return Math.max(json.length - start, 16 * jsonValues(json.subarray(start)));
+}
+
+/** Estimates the values in JSON without parsing it. An array adds none of its own, and punctuation in strings counts too. */
+export function jsonValues(json: Uint8Array): number {
   let values = 0;
-  for (let at = start; at < json.length; at++)
+  for (let at = 0; at < json.length; at++)
     if (json[at] === comma || json[at] === brace) values++;
     else if (json[at] === colon && followsNumericKey(json, at)) values += numericKeyValues;
-  return Math.max(json.length - start, 16 * values);
+  return values;
 }
 
 function followsNumericKey(json: Uint8Array, colonAt: number): boolean {

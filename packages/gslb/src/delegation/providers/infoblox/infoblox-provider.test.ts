@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../../../config/operator-config.ts";
 import { FakeGrid, type GridZone } from "../../../testdata/fake-grid.ts";
@@ -248,6 +250,25 @@ const outages: readonly {
     answer: text(200, '[{"_ref":"zone_dele'),
     says: /returned invalid JSON/,
   },
+  ...Object.entries({
+    "nested arrays": "[".repeat(50_001) + "]".repeat(50_001),
+    "empty objects": JSON.stringify(Array(25_001).fill({})),
+    numbers: JSON.stringify(Array(50_001).fill(0)),
+  }).map(([values, body]) => ({
+    name: `a response with too many ${values}`,
+    answer: text(200, body),
+    says: /GET zone_delegated at grid.example.net returned more than 50000 JSON values$/,
+  })),
+  {
+    name: "a refusal with too many values",
+    answer: text(500, JSON.stringify({ text: "not parsed", trace: Array(50_000).fill(0) })),
+    says: /failed with HTTP 500$/,
+  },
+  {
+    name: "a response above 4 MiB",
+    answer: text(200, " ".repeat(4 * 2 ** 20 + 1)),
+    says: /returned more than 4194304 bytes$/,
+  },
   {
     name: "a response that is not a list",
     answer: text(200, '{"result":[]}'),
@@ -277,6 +298,23 @@ for (const { name, answer, says } of outages)
       grid.requests.every((request) => request === "GET zone_delegated" || request === "POST logout"),
     );
   });
+
+test("a response in chunks of one byte is read whole, and takes no array per chunk", async () => {
+  const { grid, provider } = provided();
+  const found = [{ _ref: "zone_delegated/x", delegate_to: [entry("us", "198.51.100.1")] }];
+  const bytes = Buffer.from(JSON.stringify(found).padStart(100_000));
+  setFlagsFromString("--expose-gc");
+  const liveBytes = (): number => runInNewContext("gc()") ?? process.memoryUsage().heapUsed;
+  let grownBytes = 0;
+  async function* body(): AsyncIterable<Uint8Array> {
+    const before = liveBytes();
+    for (let at = 0; at < bytes.length; at++) yield bytes.subarray(at, at + 1);
+    grownBytes = liveBytes() - before;
+  }
+  grid.override = () => ({ status: 200, headers: {}, body: body() });
+  assert.deepEqual(await provider.members(zone, signal), ["gslb-ns-us-cloud.example.com"]);
+  assert.ok(grownBytes < 40 * bytes.length, `the heap grew by ${grownBytes} bytes`);
+});
 
 test("the error for a wrong password omits it, and a failed logout does not hide the result", async () => {
   const wrong = provided({ INFOBLOX_WAPI_PASSWORD: "guess" });

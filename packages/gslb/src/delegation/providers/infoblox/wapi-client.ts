@@ -7,6 +7,7 @@ import {
   type Network,
 } from "@meridian/runtime";
 import { tryParseJson } from "@meridian/runtime/internal";
+import { jsonValues } from "../../../cache/budget/cache-cost.ts";
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
 import { omitUndefined } from "../../../resources/omit-undefined.ts";
 import { ChildAbort } from "../../../tasks/child-abort.ts";
@@ -60,6 +61,9 @@ export class WapiError extends Error {
 
 /** Limit on the response size. Real WAPI responses are far smaller. */
 const bodyBytesMax = 4 * 1024 * 1024;
+/** A value can take two bytes in the response, and 100 once it is parsed. */
+const valuesMax = 50_000;
+const openBracket = 0x5b;
 
 /**
  * A client for the Infoblox WAPI over HTTPS, with certificate verification. A session sends the password with its first
@@ -124,18 +128,20 @@ export class WapiClient {
     );
     try {
       const response = await client.request({ ...this.#message(request, cookie), signal: limit.signal });
-      const chunks: Uint8Array[] = [];
+      // One buffer, because an array per chunk costs hundreds of bytes even if the chunk has only one.
+      let buffer = Buffer.alloc(0);
       let size = 0;
       await readBody(response.body, (chunk) => {
         size += chunk.length;
         if (size > bodyBytesMax)
           throw new WapiError(response.status, `${subject} returned more than ${bodyBytesMax} bytes`);
-        chunks.push(new Uint8Array(chunk));
+        if (size > buffer.length) buffer = Buffer.concat([buffer], Math.min(2 * size, bodyBytesMax));
+        buffer.set(chunk, size - chunk.length);
       });
-      const text = Buffer.concat(chunks).toString();
+      const body = buffer.subarray(0, size);
       if (response.status >= 300)
-        throw new WapiError(response.status, refusalText(subject, response.status, text));
-      return { content: contentOf(subject, text), cookie: cookieIn(response.headers["set-cookie"]) };
+        throw new WapiError(response.status, refusalText(subject, response.status, body));
+      return { content: contentOf(subject, body), cookie: cookieIn(response.headers["set-cookie"]) };
     } finally {
       cancel();
     }
@@ -168,18 +174,26 @@ function withCertificateHint(error: unknown): unknown {
   return new NetworkError(error.code, `${error.message}; ${hint}`, { cause: error });
 }
 
-function contentOf(subject: string, text: string): unknown {
-  if (text === "") return undefined;
+function hasTooManyValues(body: Buffer): boolean {
+  const arrays = body.reduce((count, byte) => count + Number(byte === openBracket), 0);
+  return jsonValues(body) + arrays > valuesMax;
+}
+
+function contentOf(subject: string, body: Buffer): unknown {
+  if (body.length === 0) return undefined;
+  if (hasTooManyValues(body))
+    throw new WapiError(undefined, `${subject} returned more than ${valuesMax} JSON values`);
   try {
-    return JSON.parse(text);
+    return JSON.parse(body.toString());
   } catch (cause) {
     throw new WapiError(undefined, `${subject} returned invalid JSON`, { cause });
   }
 }
 
-function refusalText(subject: string, status: number, body: string): string {
-  // If the body is empty or a proxy's error page, report only the status.
-  const parsed = (tryParseJson(body) ?? {}) as { readonly text?: unknown; readonly Error?: unknown };
+function refusalText(subject: string, status: number, body: Buffer): string {
+  // If the body is empty, a proxy's error page or too costly to parse, report only the status.
+  const content = hasTooManyValues(body) ? undefined : tryParseJson(body.toString());
+  const parsed = (content ?? {}) as { readonly text?: unknown; readonly Error?: unknown };
   const detail = parsed.text ?? parsed.Error;
   const text = typeof detail === "string" ? detail : "";
   const hint = status === 401 ? "; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD" : "";
