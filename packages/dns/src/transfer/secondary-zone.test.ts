@@ -528,6 +528,63 @@ test("small IXFRs cannot grow a zone past the memory limit", async () => {
   assert.ok(memory.usedBytes < memory.limitBytes);
 });
 
+for (const restarts of [false, true])
+  test(`an expired zone that fits only once is transferred again${restarts ? " after a restart" : ""}`, async () => {
+    const { sim, node, open } = setup();
+    const [zone, sameZone] = [makeZone(), makeZone()];
+    for (const each of [zone, sameZone]) for (let index = 0; index < 200; index++) putLarge(each, index);
+    const primary = await primaryNode(sim, 2, zone);
+    // Saving needs more room than serving.
+    let mebibytes = 16;
+    const start = () => {
+      const memory = new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
+      return open([at(2)], { memory, copyFolder: "zones" });
+    };
+    let secondary = await start();
+    await sim.run({ untilMs: 5_000 });
+    primary.crash();
+    await sim.run({ untilMs: 400_000 });
+    if (restarts) {
+      node.restart();
+      secondary = await start();
+    }
+    assert.deepEqual([secondary.state.at, secondary.state.serial], ["expired", zone.serial]);
+    mebibytes = 6;
+    primary.restart();
+    await sim.complete(serveZone(primary, 2, sameZone));
+    await sim.run({ untilMs: sim.nowMs + 30_000 });
+    assert.deepEqual([secondary.state.problem, secondary.zone.ready], [undefined, true]);
+    assert.deepEqual(lines(secondary.zone), lines(zone));
+  });
+
+test("the empty zone that remains after expiry is neither saved nor the base of a delta", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  const primary = await primaryNode(sim, 2, zone);
+  // The zone expires before its second version is due to be saved.
+  zone.setSoa({ refresh: 5, retry: 2, expire: 15 });
+  const secondary = await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 1_000 });
+  const readCopy = () => sim.complete(node.runtime.disk.read("zones/p.test.axfr"));
+  const saved = await readCopy();
+  put(zone, "new.p.test", ["192.0.2.9"]);
+  secondary.refresh();
+  await sim.run({ untilMs: 2_000 });
+  const deltas: ZoneDelta[] = [];
+  using _listening = secondary.zone.observe((delta) => void deltas.push(delta));
+  primary.crash();
+  await sim.run({ untilMs: 100_000 });
+  assert.deepEqual([secondary.state.serial, secondary.zone.nameCount], [zone.serial, 1]);
+  assert.deepEqual(await readCopy(), saved);
+  primary.restart();
+  await sim.complete(serveZone(primary, 2, makeZone(20)));
+  await sim.run({ untilMs: 130_000 });
+  assert.deepEqual(
+    deltas.map(({ isAnew }) => isAnew),
+    [true, true],
+  );
+});
+
 test("zones share the memory limit, and each leaves some of it to the others", () => {
   const memory = memoryOf(8);
   const [first, second] = [memory.open(() => 0), memory.open(() => 0)];

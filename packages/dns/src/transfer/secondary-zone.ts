@@ -7,6 +7,7 @@ import { isNewerSerial } from "../zone/serial.ts";
 import type { ZoneDelta } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
+import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
 import { ZoneSaver } from "./zone-saver.ts";
 import { peakBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
@@ -66,6 +67,17 @@ const firstRetryMaxMs = 60_000;
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
 
+const placeholderSoa: ZoneSoa = {
+  mname: ".",
+  rname: ".",
+  serial: 0,
+  refresh: 0,
+  retry: 0,
+  expire: 0,
+  minimum: 0,
+  ttl: 0,
+};
+
 interface Oversized {
   readonly problem: string;
   readonly attempts: number;
@@ -77,8 +89,8 @@ interface Oversized {
  * atomically, with the primary's serial. Out-of-zone records are ignored. Add `zone` to an authority once; it is not
  * ready until it has content.
  *
- * After the SOA expire time without a primary, the zone returns SERVFAIL, and then accepts any serial, even an older
- * one. A copy on disk is served immediately after a restart, until the same expire time.
+ * After the SOA expire time without a primary, the zone returns SERVFAIL, releases its records, and then accepts any
+ * serial, even an older one. A copy on disk is served immediately after a restart, until the same expire time.
  *
  * A transfer is prepared in slices of about 5 ms. If a full transfer changes 4,000 or more names, the zone's memory is
  * swapped, and the IXFR history for downstream secondaries restarts.
@@ -99,6 +111,7 @@ export class SecondaryZone implements AsyncDisposable {
   /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
   readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
+  #hasRecords = false;
   #problem: string | undefined;
   #checks = 0;
   #transfers = 0;
@@ -116,27 +129,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#options = options;
     this.#log = runtime.log.child({ zone: origin });
     this.#dueMs = runtime.clock.monotonicMs();
-    const tree = new ZoneTree(nameFromText(origin), options.hashSeed);
-    this.zone = new Zone(
-      {
-        origin,
-        // A placeholder. It is never served, because the zone is not ready.
-        soa: {
-          mname: ".",
-          rname: ".",
-          serial: 0,
-          refresh: 0,
-          retry: 0,
-          expire: 0,
-          minimum: 0,
-          ttl: 0,
-        },
-        nameServers: ["."],
-        nameServerTtl: 0,
-        ready: false,
-      },
-      tree,
-    );
+    this.zone = emptyZone(origin, placeholderSoa, options.hashSeed);
     this.#memory = options.memory?.open(() => this.zone.tree.usedOctets);
     this.#copy =
       options.copyFolder === undefined
@@ -262,6 +255,8 @@ export class SecondaryZone implements AsyncDisposable {
   /** Tries the primaries in order until one confirms the local serial or supplies a newer version. */
   async #check(primaries: readonly Primary[]): Promise<void> {
     this.#checks++;
+    // Not in the expire timer, because a refresh in progress may still confirm the records.
+    if (this.#at === "expired" && this.#hasRecords) await this.#releaseRecords();
     const problems: string[] = [];
     for (const primary of primaries) {
       const result = await this.#checkSerial(primary);
@@ -389,7 +384,23 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #adopt(loader: RecordLoader): Promise<void> {
-    await this.zone.adopt(loader.end(), new WorkSlices(this.#runtime.clock));
+    // A difference from the released records would be a wrong IXFR for downstream secondaries.
+    const swap = this.#at === "expired";
+    await this.zone.adopt(loader.end(), new WorkSlices(this.#runtime.clock), { swap });
+    this.#hasRecords = true;
+  }
+
+  /** Makes room for the full transfer that an expired zone needs. The SOA stays, for its serial and retry time. */
+  async #releaseRecords(): Promise<void> {
+    const { origin, soa, tree } = this.zone;
+    this.#hasRecords = false;
+    // A pending write would save the empty zone under the real serial.
+    this.#copy?.cancel();
+    this.#oversized.clear();
+    await this.zone.adopt(emptyZone(origin, soa, tree.seed), new WorkSlices(this.#runtime.clock), {
+      swap: true,
+    });
+    this.#memory?.release();
   }
 
   /** @throws DnsError `TooLarge` if applying the deltas, or the resulting zone, would take too much memory */
@@ -482,4 +493,10 @@ export class SecondaryZone implements AsyncDisposable {
       this.#memory?.release();
     }
   }
+}
+
+/** A zone without records. It is never served, because it is not ready. */
+function emptyZone(origin: string, soa: ZoneSoa, hashSeed: number | undefined): Zone {
+  const tree = new ZoneTree(nameFromText(origin), hashSeed);
+  return new Zone({ origin, soa, nameServers: ["."], nameServerTtl: 0, ready: false }, tree);
 }

@@ -40,6 +40,11 @@ export class ZoneSaver {
     if (this.#dirty !== "content") this.#dirty = what;
   }
 
+  /** Drops the pending write, if any. */
+  cancel(): void {
+    this.#dirty = "no";
+  }
+
   /** When the next write is due, in monotonic milliseconds, or `undefined` if the copy is up to date. */
   get dueMs(): number | undefined {
     return this.#dirty === "no" ? undefined : this.#storedMs + saveIntervalMs;

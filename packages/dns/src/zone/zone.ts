@@ -238,16 +238,21 @@ export class Zone {
    * The difference is computed first, in time slices. A small one is applied, and otherwise the memory is swapped, so
    * the switch is brief for a zone of any size.
    *
+   * @param options `swap` skips the difference. The old memory is released, and listeners get a delta without records.
    * @throws DnsError `BadZone` if the other zone has a different origin or is being served
    */
-  async adopt(other: Zone, slices: WorkSlices): Promise<void> {
+  async adopt(
+    other: Zone,
+    slices: WorkSlices,
+    { swap = false }: { readonly swap?: boolean } = {},
+  ): Promise<void> {
     if (other.origin !== this.origin || other.tree.servedBy !== undefined)
       throw new DnsError(
         "BadZone",
         `zone ${this.origin} cannot adopt zone ${other.origin}; the origins must match, and the adopted zone must not be in use by an Authority`,
       );
     let contents: readonly OwnerChange[] | undefined;
-    for (let isStale = true; isStale;) {
+    for (let isStale = !swap; isStale;) {
       const { generation } = this.#tree;
       const trees = { from: this.#tree, to: other.#tree };
       contents = await diffTrees(trees, { slices, ownersMax: diffOwnersMax });
