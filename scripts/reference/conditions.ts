@@ -580,6 +580,12 @@ const zoneConditions: readonly Condition[] = [
         "See [Expose DNS](../expose-dns.md), or set `MERIDIAN_DNS_ADDRESSES`.",
       ],
       [
+        "TooManyPeers",
+        "False",
+        "The delegation names too many clusters, and is not updated.",
+        "Remove unused name servers from the parent zone.",
+      ],
+      [
         "ProviderFailed",
         "False",
         "The provider returned an error. The operator retries.",

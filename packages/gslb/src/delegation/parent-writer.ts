@@ -89,8 +89,10 @@ export class ParentWriter {
     { found, parent }: { readonly found: FoundFleet; readonly parent: Promise<ParentDelegation> },
     signal: AbortSignal,
   ): Promise<DelegationOutcome> {
-    const { provider } = this.#options;
+    const { provider, members } = this.#options;
     this.#withdrawal?.forget(zone);
+    const refusal = members.refusal(zone.loadBalancedZone);
+    if (refusal !== undefined) return { kind: "tooManyPeers", message: refusal };
     if (provider === undefined) {
       const seen = await parent;
       const isDelegated = seen.state === "known" && seen.nameServers.includes(zone.ownNameServer);
@@ -138,13 +140,15 @@ export class ParentWriter {
   }
 
   async #step(zone: ZoneDelegation, delegated: DelegatedZone, signal: AbortSignal): Promise<WithdrawalStep> {
-    const { provider } = this.#options;
+    const { provider, members } = this.#options;
     const { spec } = zone;
     const isStaying = zone.metadata.deletionTimestamp === undefined;
     const isFormer = spec !== undefined && isStaying && !samePair(delegated, spec);
     const hasOtherParent = isFormer && samePair({ ...delegated, parentZone: spec.parentZone }, spec);
     if (this.#withdrawal === undefined || (!this.isWithdrawing(zone) && !hasOtherParent))
       return { state: "done" };
+    const refusal = members.refusal(delegated.loadBalancedZone);
+    if (refusal !== undefined) return waiting(refusal);
     try {
       if (!hasOtherParent) return await this.#withdrawal.step(delegated, signal);
       // If only the parent changed, the zone is still served, so there is no need to wait for caches to expire.

@@ -231,6 +231,7 @@ export class ZoneDelegationController {
       found.lookups.size > peerCount ||
       delegation.kind === "failed" ||
       delegation.kind === "ownAddressUnknown" ||
+      delegation.kind === "tooManyPeers" ||
       !isListedByAll;
     const { zonePeriodSeconds, periodSeconds, zoneRetrySeconds } = this.#options.config;
     const waits = [left, recheckMs].filter((ms) => ms !== undefined);

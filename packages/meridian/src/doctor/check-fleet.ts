@@ -39,6 +39,7 @@ const rules = new Map<string, Rule>([
   ["HostOutsideZones", { check: "hosts", status: "error" }],
   ["NoProvider", notDelegated],
   ["OwnAddressUnknown", notDelegated],
+  ["TooManyPeers", notDelegated],
   ["ProviderFailed", notDelegated],
 ]);
 /** Other checks decide these from more evidence, such as real answers and a second read of the Lease. */

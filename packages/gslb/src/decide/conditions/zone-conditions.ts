@@ -8,7 +8,7 @@ type OwnDelegation = ZonePair & { readonly ownNameServer: string };
 export type DelegationOutcome =
   /** `isUnsettled`: another cluster may still overwrite the delegation. */
   | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
-  | { readonly kind: "ownAddressUnknown" | "withdrawing"; readonly message: string }
+  | { readonly kind: "ownAddressUnknown" | "tooManyPeers" | "withdrawing"; readonly message: string }
   | { readonly kind: "failed"; readonly message: string }
   /** The delegation is maintained manually. `isDelegated`: the parent zone lists this cluster's name server. */
   | {
@@ -86,6 +86,8 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
     }
     case "ownAddressUnknown":
       return { type, status: "False", reason: "OwnAddressUnknown", message: delegation.message };
+    case "tooManyPeers":
+      return { type, status: "False", reason: "TooManyPeers", message: delegation.message };
     case "withdrawing":
       return { type, status: "False", reason: "Withdrawing", message: delegation.message };
     case "failed":

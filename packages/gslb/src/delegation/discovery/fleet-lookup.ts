@@ -158,7 +158,9 @@ export class FleetLookup {
     ]);
     signal.throwIfAborted();
     const isKnown = delegation.state === "known";
-    members.setDelegated(zone, [...fromProvider, ...(isKnown ? delegation.nameServers : [])]);
+    // A failed read must not lift a refusal.
+    if (isKnown || fromProvider.length > 0 || members.refusal(zone.loadBalancedZone) === undefined)
+      members.setDelegated(zone, [...fromProvider, ...(isKnown ? delegation.nameServers : [])]);
     if (!isKnown) return new Map();
     return new Map([...delegation.glue].map(([name, { A, AAAA }]) => [name, [...A, ...AAAA]]));
   }

@@ -155,3 +155,20 @@ for (const { name, servers, expect } of cases) {
     }
   });
 }
+
+test("only 16 of the parent's name servers are resolved", async () => {
+  const answer = Array.from({ length: 2_000 }, (_, at) => `example.com 30 NS ns${at}.example.net`);
+  const resolved = new Set<string>();
+  await lookUpDelegation(pair, {
+    dnsClient: {
+      query: async ({ name, type }) => {
+        if (type !== "NS") resolved.add(name);
+        return answered(edge, type === "NS" ? { answer } : { outcome: "nxdomain" });
+      },
+    },
+    edgeServers: [edge],
+    deadlineMs: 1000,
+    signal: new AbortController().signal,
+  });
+  assert.equal(resolved.size, 16);
+});

@@ -25,6 +25,9 @@ export interface DelegationLookup extends Omit<AddressLookupOptions, "servers"> 
   readonly edgeServers: readonly Endpoint[];
 }
 
+/** Limit on the parent's name servers that are resolved. One response can name thousands, and any of them will do. */
+const resolvedServersMax = 16;
+
 type Answer = Extract<Verdict, { state: "answered" }>;
 
 /**
@@ -83,7 +86,9 @@ async function parentServers(
 
 async function lookUpAll(names: readonly string[], lookup: DelegationLookup): Promise<readonly string[]> {
   const found = await Promise.all(
-    names.map((name) => lookUpAddresses(name, { ...lookup, servers: lookup.edgeServers })),
+    names
+      .slice(0, resolvedServersMax)
+      .map((name) => lookUpAddresses(name, { ...lookup, servers: lookup.edgeServers })),
   );
   return found.flatMap((each) => (each.state === "known" ? listed(each.targets) : []));
 }

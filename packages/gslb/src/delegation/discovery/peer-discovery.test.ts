@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersFrom, type ZoneAnswers } from "../../testdata/zone-answers.ts";
-import { peersKnown, serversOf, zoneDelegation } from "../../testdata/zone-samples.ts";
-import { openZoneHarness } from "../../testdata/zone-harness.ts";
+import { conditionOf, peersKnown, serversOf, zoneDelegation } from "../../testdata/zone-samples.ts";
+import { FakeProvider, openZoneHarness } from "../../testdata/zone-harness.ts";
 
 const dynamic = { MERIDIAN_GEO_TAGS: "dynamic" };
 
@@ -95,4 +95,56 @@ test("a k8gb peer, whose NS set names no cluster, gets no repeated announcements
   });
   await settle(60_000);
   assert.deepEqual(announcedTo, []);
+});
+
+const serverNames = (length: number): string[] => Array.from({ length }, (_, at) => `gslb-ns-c${at}-a.x.`);
+
+for (const source of ["parent", "provider"])
+  test(`over 128 peers from the ${source} are refused, and known peers and the delegation are kept`, async () => {
+    const answers: ZoneAnswers = new Map(peersKnown);
+    const known = answers.get("a.x NS") as readonly string[];
+    for (const name of serverNames(127)) answers.set(`${name.slice(0, -1)} A`, ["198.51.100.7"]);
+    let stored: readonly string[] = [];
+    const provider = Object.assign(new FakeProvider(), { members: async () => stored });
+    const delegate = (count: number): void => {
+      if (source === "provider") stored = serverNames(count);
+      else answers.set("a.x NS", [...known, ...serverNames(count)]);
+    };
+    const { controller, members, objects, change, remove, settle } = openZoneHarness({
+      zones: [zoneDelegation("a-x", "a.x")],
+      settings: dynamic,
+      answer: answersFrom(answers),
+      provider,
+    });
+    await settle();
+    provider.calls.length = 0;
+    delegate(127);
+    controller.enqueueAll();
+    await settle();
+    assert.deepEqual(members.of("a.x"), ["us", "za"]);
+    assert.match(
+      conditionOf(objects.get("a-x"), "Programmed"),
+      /^False TooManyPeers: the delegation of a.x would give it 129 peers, and the limit is 128;/,
+    );
+
+    answers.set("x NS", "fail");
+    stored = [];
+    await settle(60_000);
+    change("a-x", (zone) => ({ ...zone, spec: { ...zone.spec!, doFinalize: true } }));
+    remove("a-x");
+    await settle(60_000);
+    assert.deepEqual(provider.calls, []);
+
+    answers.set("x NS", new Map(peersKnown).get("x NS")!);
+    delegate(126);
+    await settle(15_000);
+    assert.equal(members.of("a.x").length, 128);
+    assert.equal(provider.calls[0], "withdraw x a.x");
+  });
+
+test("a name server whose name is too long for DNS is not a candidate", () => {
+  const { members } = openZoneHarness({ settings: dynamic });
+  const names = ["us", "a".repeat(255)].map((tag) => `gslb-ns-${tag}-a.x`);
+  members.setDelegated({ loadBalancedZone: "a.x", parentZone: "x" }, names);
+  assert.deepEqual(members.candidates("a.x"), ["us"]);
 });

@@ -15,8 +15,10 @@ export interface ZoneMembersOptions {
 const maxReported = 16;
 /** A reported cluster is dropped after this many unsuccessful lookups. A real one announces itself again. */
 const maxLookups = 3;
-/** Reported clusters may join only while a zone has fewer peers than this. Delegated ones always may. */
+/** Reported clusters may join only while a zone has fewer peers than this. */
 const maxPeers = 32;
+/** Limit on members and delegated clusters together. Each costs lookups in every reconcile, and then a session. */
+const maxDelegatedPeers = 128;
 
 interface ZoneMembersEvents {
   /** A cluster has joined or left the zone. */
@@ -34,6 +36,7 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   readonly #found = new Map<string, ReadonlySet<string>>();
   /** The geo tags in the parent's delegation at the last lookup. */
   readonly #delegated = new Map<string, ReadonlySet<string>>();
+  readonly #refusals = new Map<string, string>();
   /** The geo tags reported by peers or NOTIFYs, each with its number of unsuccessful lookups. */
   readonly #reported = new Map<string, Map<string, number>>();
 
@@ -85,9 +88,26 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     return Math.max(0, maxPeers - this.of(zone).length);
   }
 
+  /** Sets the candidates from the parent's delegation. If they would exceed the limit, none is added, and members stay. */
   setDelegated(zone: ZonePair, nameServers: Iterable<string>): void {
-    if (this.areDynamic)
-      this.#delegated.set(canonicalName(zone.loadBalancedZone), new Set(this.#tagsOf(zone, nameServers)));
+    if (!this.areDynamic) return;
+    const key = canonicalName(zone.loadBalancedZone);
+    const tags = this.#tagsOf(zone, nameServers);
+    const members = this.of(key);
+    const count = new Set([...members, ...tags]).size;
+    const fits = count <= Math.max(maxDelegatedPeers, members.length);
+    this.#delegated.set(key, new Set(fits ? tags : []));
+    if (fits) this.#refusals.delete(key);
+    else
+      this.#refusals.set(
+        key,
+        `the delegation of ${key} would give it ${count} peers, and the limit is ${maxDelegatedPeers}; known peers are kept, and the delegation is not updated; remove unused name servers from the parent zone`,
+      );
+  }
+
+  /** Why the delegation's clusters were not added. It must not be written then, because that could remove their NS records. */
+  refusal(zone: string): string | undefined {
+    return this.#refusals.get(canonicalName(zone));
   }
 
   /**
@@ -114,7 +134,9 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   #tagsOf(zone: ZonePair, nameServers: Iterable<string>): readonly string[] {
     const { geoTag, peerGeoTags, nameServerPrefix } = this.#options;
     const configured = new Set([geoTag, ...peerGeoTags].map(canonicalName));
-    return geoTagsOfNameServers(zone, nameServers, nameServerPrefix).filter((tag) => !configured.has(tag));
+    // Unlike DNS, a provider can return a name of megabytes.
+    const names = [...nameServers].filter(({ length }) => length <= 254);
+    return geoTagsOfNameServers(zone, names, nameServerPrefix).filter((tag) => !configured.has(tag));
   }
 
   /** Sets the discovered members to these clusters, which have an address. Configured peers are unaffected. */
@@ -133,7 +155,8 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
 
   forget(zone: string): void {
     const { peerCount } = this;
-    for (const tags of [this.#found, this.#delegated, this.#reported]) tags.delete(canonicalName(zone));
+    for (const tags of [this.#found, this.#delegated, this.#refusals, this.#reported])
+      tags.delete(canonicalName(zone));
     if (this.peerCount !== peerCount) this.emit("change", canonicalName(zone));
   }
 }
