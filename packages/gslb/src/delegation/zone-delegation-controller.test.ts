@@ -195,6 +195,16 @@ test("conditions that k8gb's CRD prunes are written once and reported once as Ev
   );
 });
 
+test("a provider's long error is truncated in the condition and the Event", async () => {
+  const provider = new FakeProvider();
+  provider.failure = new Error("x".repeat(100_000));
+  const { settle, notes, objects } = openZoneHarness({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  await settle();
+  const message = `${"fake: ".padEnd(900, "x")}...`;
+  assert.equal(conditionOf(objects.get("a-x"), "Programmed"), `False ProviderFailed: ${message}`);
+  assert.deepEqual(notes, [{ type: "Warning", reason: "ProviderFailed", message }]);
+});
+
 test("a changed local address is delegated at once, and an unknown one changes nothing", async () => {
   const provider = new FakeProvider();
   const { objects, own, controller, settle } = openZoneHarness({

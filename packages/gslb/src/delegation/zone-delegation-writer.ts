@@ -13,6 +13,7 @@ import {
 import { isStaleWrite } from "../status/api-errors.ts";
 import { conditionEvents } from "../status/gslb-events.ts";
 import { WrittenStatuses } from "../status/written-statuses.ts";
+import { shortText } from "../text/short-text.ts";
 import { delegatedAnnotation, delegatedText } from "./delegated-zones-annotation.ts";
 import { sameEntries } from "./discovery/dns-server-entries.ts";
 
@@ -84,9 +85,11 @@ export class ZoneDelegationWriter {
     const { name = "", generation } = zone.metadata;
     const before = this.#written.of(name, zone);
     const entries = before?.dnsServers ?? [];
+    // Messages quote providers and peers, and one that is too long would fail the whole write.
+    const outcomes = found.conditions.map((each) => ({ ...each, message: shortText(each.message) }));
     const wanted: ZoneDelegationStatus = {
       dnsServers: sameEntries(entries, found.dnsServers) ? entries : found.dnsServers,
-      conditions: withConditions(before?.conditions, found.conditions, {
+      conditions: withConditions(before?.conditions, outcomes, {
         generation,
         now: this.#clock.now(),
       }),

@@ -274,6 +274,16 @@ const outages: readonly {
     answer: text(200, '{"result":[]}'),
     says: /expected a list of delegated zones/,
   },
+  ...["[null]", "[[]]", '["x"]'].map((body) => ({
+    name: `the response ${body}`,
+    answer: text(200, body),
+    says: /invalid WAPI response for cloud.example.com: a delegated zone is not an object$/,
+  })),
+  {
+    name: "a name server that is null",
+    answer: text(200, '[{"_ref":"zone_delegated/x","delegate_to":[null]}]'),
+    says: /no valid _ref or delegate_to/,
+  },
   {
     name: "an object without its reference",
     answer: text(200, '[{"delegate_to":[]}]'),

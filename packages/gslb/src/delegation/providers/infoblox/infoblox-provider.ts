@@ -1,4 +1,4 @@
-import { deepEqual } from "@meridian/kube";
+import { deepEqual, isJsonObject } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { isAddressUnconfirmed } from "../../../names/address-family.ts";
 import { canonicalName } from "../../../names/dns-name.ts";
@@ -182,6 +182,8 @@ export class InfobloxProvider implements DelegationProvider {
     });
     if (!Array.isArray(found))
       throw new WapiError(undefined, `invalid WAPI response for ${fqdn}: expected a list of delegated zones`);
+    if (!found.every(isJsonObject))
+      throw new WapiError(undefined, `invalid WAPI response for ${fqdn}: a delegated zone is not an object`);
     const objects = found as readonly Readonly<Record<string, unknown>>[];
     const own = objects.find(({ view = dnsView }) => view === dnsView);
     const otherViews = objects.flatMap(({ view, delegate_to: delegateTo, disable }) =>
@@ -278,8 +280,8 @@ function isServerList(value: unknown): value is readonly NameServer[] {
   return (
     Array.isArray(value) &&
     value.every(
-      (entry: { readonly name?: unknown; readonly address?: unknown }) =>
-        typeof entry.name === "string" && typeof entry.address === "string",
+      (entry) =>
+        isJsonObject(entry) && typeof entry["name"] === "string" && typeof entry["address"] === "string",
     )
   );
 }
