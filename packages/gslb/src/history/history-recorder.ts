@@ -58,7 +58,6 @@ const supersededHostsMax = 5_000;
 const deletedLimits = { plans: 16, hosts: 1_000 };
 /** How long a zone may lag behind the plans. */
 const lagMsMax = 30_000;
-const packedHostsBytesMax = 256 * 1024;
 
 /** Compares each plan with the last one, and logs the differences. Plans are queued and compared later, so recording never delays an answer. */
 export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts: readonly string[]] }> {
@@ -112,7 +111,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   /** The record to store. */
   get history(): StoredHistory {
     this.#packedHosts ??= omitUndefined({
-      hosts: packHosts(this.#hosts.names.toSorted(), packedHostsBytesMax),
+      hosts: packHosts(this.#hosts.names.toSorted()),
     });
     return {
       writtenAt: this.#clock.now(),

@@ -135,25 +135,42 @@ export function historyData(history: StoredHistory): Readonly<Record<string, str
   return { [dataKey]: JSON.stringify({ format: document.format, ...history }) };
 }
 
-const unpackedBytesMax = 16 * 2 ** 20;
+/** The longest result of `packHosts`. */
+const packedBytesMax = 256 * 1024;
 
-/** One host per line, compressed with zlib and encoded in base 64. Stops and returns `undefined` if that exceeds `bytesMax`. */
-export function packHosts(hosts: readonly string[], bytesMax: number): string | undefined {
+/**
+ * What a packed list may expand to. The limits follow its length, so that they also hold for a record's many lists
+ * together. Even numbered hosts take about three characters each, and a name has at most 253.
+ */
+function unpackedLimits({ length }: string): { readonly hosts: number; readonly bytes: number } {
+  return { hosts: Math.floor(length / 2), bytes: Math.min(128 * length, 16 * 2 ** 20) };
+}
+
+/**
+ * One host per line, compressed with zlib and encoded in base 64. Returns `undefined` if that exceeds `bytesMax`, or if
+ * `unpackHosts` would refuse it.
+ */
+export function packHosts(hosts: readonly string[], bytesMax: number = packedBytesMax): string | undefined {
   const maxOutputLength = 3 * Math.floor(bytesMax / 4);
   try {
-    return deflateSync(hosts.join("\n"), { level: 3, maxOutputLength }).toString("base64");
+    const text = Buffer.from(hosts.join("\n"));
+    const packed = deflateSync(text, { level: 3, maxOutputLength }).toString("base64");
+    const limits = unpackedLimits(packed);
+    return hosts.length <= limits.hosts && text.length <= limits.bytes ? packed : undefined;
   } catch (error) {
     if (error instanceof RangeError) return undefined;
     throw error;
   }
 }
 
-/** `undefined` if the text is absent or damaged. */
+/** `undefined` if the text is absent, damaged or expands too much. */
 export function unpackHosts(packed: string | undefined): readonly string[] | undefined {
-  if (packed === undefined) return undefined;
+  if (packed === undefined || packed.length > packedBytesMax) return undefined;
+  const limits = unpackedLimits(packed);
   try {
-    const text = inflateSync(Buffer.from(packed, "base64"), { maxOutputLength: unpackedBytesMax }).toString();
-    return text === "" ? [] : text.split("\n");
+    const text = inflateSync(Buffer.from(packed, "base64"), { maxOutputLength: limits.bytes }).toString();
+    const hosts = text === "" ? [] : text.split("\n", limits.hosts + 1);
+    return hosts.length <= limits.hosts ? hosts : undefined;
   } catch {
     return undefined;
   }
