@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { FakeObjects } from "../testdata/fake-objects.ts";
+import { textHash } from "../text/text-hash.ts";
 import { ConfigMapPeerViewStore, type ViewKey } from "./peer-view-store.ts";
 
 const key = (host: string): ViewKey => ({ zone: "cloud.example.com", geoTag: "us", host, family: "A" });
@@ -99,6 +100,20 @@ test("an invalid ConfigMap is skipped", async () => {
   await memory.load(new AbortController().signal);
   assert.equal(memory.get(key("a")), undefined);
   stop();
+});
+
+test("a ConfigMap with an empty host, or a target that is not a string, is skipped", () => {
+  const valid = { A: { targets: ["192.0.2.1"] } };
+  const isLoaded = (other: object): boolean => {
+    const { memory, stop } = open(new Simulation({ seed: 1 }), new FakeObjects());
+    const { zone, geoTag, host } = key("a");
+    const name = `meridian-peer-us-cloud-example-com-${textHash(host) % 16}`;
+    const data = { "views.json": JSON.stringify({ zone, geoTag, hosts: { [host]: valid, other } }) };
+    memory.loadFrom([{ apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data }]);
+    stop();
+    return memory.get(key(host)) !== undefined;
+  };
+  assert.deepEqual([valid, {}, { A: { targets: [{}] } }].map(isLoaded), [true, false, false]);
 });
 
 test("the entries of a former peer are deleted from the store", async () => {

@@ -6,7 +6,7 @@ import type { PersistedPeerView } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { zoneObjectName } from "../names/zone-names.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
-import { objectOf, parseJson, recordOf, unchecked } from "../resources/stored-json.ts";
+import { objectOf, parseJson, recordOf, strings, unchecked } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
 import { textHash } from "../text/text-hash.ts";
@@ -197,15 +197,20 @@ function shardName({ zone, geoTag, host }: ViewKey): string {
 }
 
 const entrySchema = objectOf<PersistedPeerView>({
-  targets: v.array(unchecked<string>()),
+  targets: strings,
   reportText: v.optional(v.string()),
   unreachableSince: unchecked<number>(),
 });
 const shardSchema = v.object({
   zone: v.string(),
   geoTag: unchecked<string>(),
-  /** By host and address family. */
-  hosts: recordOf(recordOf(entrySchema)),
+  /** By host and address family. An empty host is never written, and would take 30 times its text in memory. */
+  hosts: recordOf(
+    v.pipe(
+      recordOf(entrySchema),
+      v.check((families) => Object.keys(families).length > 0),
+    ),
+  ),
 });
 
 function decodeShard(text: string): Shard | undefined {
