@@ -480,11 +480,11 @@ test("setting the clock back does not extend the life of a saved copy beyond one
 const memoryOf = (mebibytes: number): TransferMemory =>
   new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
 const largeName = (index: number): string => `h${index}.p.test`;
-/** Adds a record that takes about 16 KiB in a zone. */
-function putLarge(zone: Zone, index: number): void {
+/** Adds a record that takes about 16 KiB in a zone, by default. */
+function putLarge(zone: Zone, index: number, strings = 60): void {
   const name = largeName(index);
   zone.replace(
-    new Map([[name, [{ name, type: "TXT", ttl: 60, data: [`"${"x".repeat(250)}" `.repeat(60)] }]]]),
+    new Map([[name, [{ name, type: "TXT", ttl: 60, data: [`"${"x".repeat(250)}" `.repeat(strings)] }]]]),
   );
 }
 
@@ -526,6 +526,46 @@ test("small IXFRs cannot grow a zone past the memory limit", async () => {
   }
   assert.ok(secondary.state.transfers > 30 && secondary.isOversized);
   assert.ok(memory.usedBytes < memory.limitBytes);
+});
+
+test("memory that IXFRs have freed is reclaimed before it causes a refusal", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const secondary = await open([at(2)], {
+    memory: memoryOf(24),
+    transfers: new ZoneTransferClient(node.runtime),
+  });
+  // Each round frees 150 blocks of a size that no later round needs. Together they take over 24 MiB.
+  for (let strings = 20; strings < 240; strings = Math.ceil(strings * 1.2))
+    for (let index = 0; index < 150; index++) {
+      putLarge(zone, index, strings);
+      if (index % 5 < 4) continue;
+      secondary.refresh();
+      await sim.run({ untilMs: sim.nowMs + 1_000 });
+      assert.deepEqual([secondary.state.problem, secondary.zone.serial], [undefined, zone.serial]);
+    }
+  assert.deepEqual(lines(secondary.zone), lines(zone));
+});
+
+test("a refusal names the memory of the served version, and how to release it", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  await primaryNode(sim, 2, zone);
+  const secondary = await open([at(2)], { memory: memoryOf(6) });
+  await sim.run({ untilMs: 5_000 });
+  for (let index = 0; index < 200; index++) {
+    putLarge(zone, index, index < 32 ? 1 : 61);
+    if (index >= 32) continue;
+    secondary.refresh();
+    await sim.run({ untilMs: sim.nowMs + 1_000 });
+  }
+  await sim.run({ until: () => secondary.isOversized, untilMs: sim.nowMs + 70_000 });
+  assert.match(
+    secondary.state.problem!,
+    /served version, which takes 3\.\d MiB, including 0\.5 MiB freed.*restart/,
+  );
 });
 
 for (const restarts of [false, true])

@@ -13,7 +13,7 @@ import { ZoneSaver } from "./zone-saver.ts";
 import { peakBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
-import type { TransferMemory, ZoneMemory } from "./transfer-memory.ts";
+import { mebibytes, type TransferMemory, type ZoneMemory } from "./transfer-memory.ts";
 import { sameAddress } from "./transfer-policy.ts";
 import type { Primary } from "./transfer-exchange.ts";
 import { applyDeltas } from "./transferred-sets.ts";
@@ -66,6 +66,8 @@ const firstRetryMaxMs = 60_000;
 /** Backoff for a primary whose zone was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
+/** Compact early, because the copy must still fit beside the zone. */
+const compactFreeShare = 1 / 8;
 
 const placeholderSoa: ZoneSoa = {
   mname: ".",
@@ -112,6 +114,8 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #hasRecords = false;
+  /** The freed blocks that building the zone leaves, as its hash table grows. Compaction cannot reclaim them. */
+  #builtFreeBytes = 0;
   #problem: string | undefined;
   #checks = 0;
   #transfers = 0;
@@ -218,6 +222,7 @@ export class SecondaryZone implements AsyncDisposable {
           ...notifiers,
           ...this.#options.primaries.filter((primary) => !notifiers.includes(primary)),
         ]);
+        await this.#compact();
       } catch (error) {
         if (signal.aborted) return;
         // #check should not throw, but a bug there must not stop future refreshes.
@@ -341,7 +346,7 @@ export class SecondaryZone implements AsyncDisposable {
           [loader, deltaBytes] = [undefined, 0];
           return (records) => {
             if (loader === undefined) for (const record of records) deltaBytes += peakBytes(record);
-            this.#memory?.hold(loader?.usedBytes ?? deltaBytes);
+            this.#holdTransfer(loader?.usedBytes ?? deltaBytes);
           };
         },
       });
@@ -378,6 +383,44 @@ export class SecondaryZone implements AsyncDisposable {
     }
   }
 
+  /** @throws DnsError `TooLarge`, which also names the served version, because the new one may fit without it */
+  #holdTransfer(bytes: number): void {
+    try {
+      this.#memory?.hold(bytes);
+    } catch (error) {
+      const { usedOctets } = this.zone.tree;
+      if (!(error instanceof DnsError) || usedOctets < 2 ** 20) throw error;
+      throw new DnsError(
+        "TooLarge",
+        `${error.message}. A transfer must fit beside the served version, which takes ${mebibytes(usedOctets)} MiB, including ${mebibytes(this.#reclaimableBytes)} MiB freed by earlier changes; to release it, restart without the zone's files in copyFolder`,
+      );
+    }
+  }
+
+  get #reclaimableBytes(): number {
+    return Math.max(0, this.zone.tree.freeOctets - this.#builtFreeBytes);
+  }
+
+  /** Reclaims the blocks that changes have freed, which only records of the same size can reuse. */
+  async #compact(): Promise<void> {
+    const { tree } = this.zone;
+    const freeShare = compactFreeShare + this.#builtFreeBytes / tree.usedOctets;
+    if (!tree.isSparse(freeShare)) return;
+    const copyBytes = tree.usedOctets - this.#reclaimableBytes;
+    try {
+      // Checked first, because a failed `hold` causes a garbage collection.
+      this.#memory?.checkGrowth(copyBytes);
+      this.#memory?.hold(copyBytes);
+      await new WorkSlices(this.#runtime.clock).finish(this.zone.compactInSteps(freeShare));
+      this.#builtFreeBytes = this.zone.tree.freeOctets;
+    } catch (error) {
+      // Without room for the copy, the zone stays as it is.
+      if (!(error instanceof DnsError)) throw error;
+    } finally {
+      this.#memory?.release();
+    }
+  }
+
   #startLoader(): RecordLoader {
     const { origin, seed } = this.zone.tree;
     return new RecordLoader({ origin, hashSeed: seed });
@@ -386,7 +429,9 @@ export class SecondaryZone implements AsyncDisposable {
   async #adopt(loader: RecordLoader): Promise<void> {
     // A difference from the released records would be a wrong IXFR for downstream secondaries.
     const swap = this.#at === "expired";
-    await this.zone.adopt(loader.end(), new WorkSlices(this.#runtime.clock), { swap });
+    const loaded = loader.end();
+    this.#builtFreeBytes = loaded.tree.freeOctets;
+    await this.zone.adopt(loaded, new WorkSlices(this.#runtime.clock), { swap });
     this.#hasRecords = true;
   }
 

@@ -93,6 +93,6 @@ export class TransferMemory {
   }
 }
 
-function mebibytes(bytes: number): number {
+export function mebibytes(bytes: number): number {
   return Number((bytes / 2 ** 20).toFixed(1));
 }

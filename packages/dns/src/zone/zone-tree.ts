@@ -105,10 +105,10 @@ export class ZoneTree {
     return this.#arena.freeOctets;
   }
 
-  /** Whether a copy would save enough memory to be worth it. */
-  get isSparse(): boolean {
+  /** Whether a copy would save over `freeShare` of the memory, and enough bytes to be worth it. */
+  isSparse(freeShare: number): boolean {
     const { freeOctets, usedOctets } = this.#arena;
-    return freeOctets > Math.max(sparseBytesMin, usedOctets / 2);
+    return freeOctets > Math.max(sparseBytesMin, usedOctets * freeShare);
   }
 
   /**

@@ -273,10 +273,14 @@ export class Zone {
     finish(this.compactInSteps());
   }
 
-  /** Like `compactIfSparse`, with one step per owner. The zone can be queried and changed between the steps. */
-  *compactInSteps(): Generator<void, void, void> {
+  /**
+   * Like `compactIfSparse`, with one step per owner. The zone can be queried and changed between the steps.
+   *
+   * @param freeShare the unused part of the memory above which the zone is compacted
+   */
+  *compactInSteps(freeShare: number = 1 / 2): Generator<void, void, void> {
     const sparse = this.#tree;
-    if (!sparse.isSparse) return;
+    if (!sparse.isSparse(freeShare)) return;
     const tree = yield* sparse.copy();
     if (this.#tree !== sparse || tree.seed !== sparse.seed) return;
     tree.publish({ owners: [], serial: this.serial, negativeSoa: buildNegativeSoa(this.#builder, this.soa) });
