@@ -37,6 +37,11 @@ for (const [what, change, problem] of [
     /belongs to zone q\.test/,
   ],
   [
+    "a DNSKEY record of 500,000 words",
+    { publicText: `p.test. DNSKEY 257 3 13 ${"A ".repeat(500_000)}` },
+    /has over 4096 characters/,
+  ],
+  [
     "mismatched public and private keys",
     { publicText: keyToFiles("p.test", { ...key, publicKey: new Uint8Array(64) }).publicText },
     /does not match the \.private file/,

@@ -25,6 +25,11 @@ export interface NamedKeyFiles extends KeyFiles {
   readonly baseName: string;
 }
 
+/** Lines are matched one at a time, because splitting a large file takes many times its size. */
+const linePattern = /[^\n]+/g;
+/** A P-256 key needs about 100 characters. The limit keeps a large file from being tokenized. */
+const dnskeyTextMax = 4_096;
+
 const timeFields: ReadonlyMap<string, keyof KeyTimes> = new Map([
   ["Publish", "publish"],
   ["Activate", "activate"],
@@ -41,7 +46,7 @@ const timeFields: ReadonlyMap<string, keyof KeyTimes> = new Map([
  */
 export function keyFromFiles(zone: string, { publicText, privateText }: KeyFiles): SigningKey {
   const fields = new Map<string, string>();
-  for (const line of privateText.split(/\r?\n/)) {
+  for (const [line] of privateText.matchAll(linePattern)) {
     const colon = line.indexOf(":");
     if (colon > 0) fields.set(line.slice(0, colon).trim(), line.slice(colon + 1).trim());
   }
@@ -118,7 +123,7 @@ export function keyFromPem(pem: string, fields: Pick<SigningKey, "secureEntryPoi
 }
 
 function readPublicText(text: string, zone: Name): Uint8Array {
-  for (const line of text.split(/\r?\n/)) {
+  for (const [line] of text.matchAll(linePattern)) {
     const match = /^(\S+)\s+(?:\d+\s+)?(?:IN\s+)?DNSKEY\s+([^;]+)/i.exec(line);
     if (match === null) continue;
     if (!equalNames(nameFromText(match[1]!), zone))
@@ -126,7 +131,13 @@ function readPublicText(text: string, zone: Name): Uint8Array {
         "BadKey",
         `the key belongs to zone ${match[1]!}, not ${nameToAbsoluteText(zone)}; use a key for this zone`,
       );
-    return rdataFromText(typeDnskey, match[2]!.trim());
+    const data = match[2]!.trim();
+    if (data.length > dnskeyTextMax)
+      throw new DnsError(
+        "BadKey",
+        `the DNSKEY record has over ${dnskeyTextMax} characters; copy the .key file again`,
+      );
+    return rdataFromText(typeDnskey, data);
   }
   throw new DnsError("BadKey", "the public key file has no DNSKEY record; use the .key file");
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { parseTsigKeyFile } from "./tsig-key-file.ts";
@@ -24,6 +25,25 @@ test("a repeated field is a warning", () => {
     [key],
   );
   assert.deepEqual(warnings, ["line 2: duplicate secret; the last one is used"]);
+});
+
+test("a comment may touch a word, and an unclosed one is part of the word", () => {
+  const text = `key/* " */ci#"\n{algorithm hmac-sha256// x\n;secret a/*b; secret "${secret}";};`;
+  assert.deepEqual(parseTsigKeyFile(text), [key]);
+});
+
+test("a 1 MB key file is rejected within a 16 MiB heap", () => {
+  const script = `
+    import { parseTsigKeyFile } from ${JSON.stringify(import.meta.resolve("./tsig-key-file.js"))};
+    for (const unit of [";", '""', "/* "])
+      try { parseTsigKeyFile(unit.repeat(1e6 / unit.length)); } catch (error) { console.log(error.message.split(";")[0]); }`;
+  const output = execFileSync(process.execPath, [
+    "--max-old-space-size=16",
+    "--input-type=module",
+    "-e",
+    script,
+  ]);
+  assert.equal(String(output), 'line 1: expected "key"\n'.repeat(3));
 });
 
 for (const [text, message] of [

@@ -21,10 +21,11 @@ export function parseTsigKeyFile(
 ): readonly TsigKey[] {
   const tokens = tokenize(typeof content === "string" ? content : decodeText(content, { lossy: true }));
   const keys: TsigKey[] = [];
-  let at = 0;
+  let ahead = tokens.next().value;
   let line = 1;
   const next = (): string => {
-    const token = tokens[at++];
+    const token = ahead;
+    ahead = tokens.next().value;
     line = token?.line ?? line;
     return token?.text ?? "";
   };
@@ -34,13 +35,13 @@ export function parseTsigKeyFile(
     if (word !== undefined) return word;
     throw syntaxError(line, `expected ${words.map((each) => `"${each}"`).join(" or ")}`);
   };
-  while (at < tokens.length) {
+  while (ahead !== undefined) {
     expect("key");
     const keyLine = line;
     const name = next();
     expect("{");
     const fields = new Map<string, string>();
-    while (tokens[at]?.text !== "}") {
+    while (ahead?.text !== "}") {
       const field = expect("algorithm", "secret");
       if (fields.has(field)) onWarning?.(`line ${line}: duplicate ${field}; the last one is used`);
       fields.set(field, next());
@@ -61,17 +62,26 @@ export function parseTsigKeyFile(
   return keys;
 }
 
-/** Punctuation, quoted strings without their quotes, and bare words. Comments are dropped. */
-function tokenize(text: string): readonly Token[] {
-  const plain = text.replace(/"[^"\n]*"|\/\*[\s\S]*?\*\/|(?:#|\/\/)[^\n]*/g, (found) =>
-    found.startsWith('"') ? found : found.replace(/[^\n]+/g, " "),
-  );
-  return plain.split("\n").flatMap((content, index) =>
-    [...content.matchAll(/"([^"]*)"|[{};]|[^\s{};"]+/g)].map(([word, quoted]) => ({
-      text: quoted ?? word,
-      line: index + 1,
-    })),
-  );
+/**
+ * Yields punctuation, quoted strings without their quotes, and bare words. Comments are dropped. It is lazy, so that a
+ * large file is never in memory as tokens.
+ */
+function* tokenize(text: string): Generator<Token, undefined> {
+  // Found once, because a search from every unclosed comment would take quadratic time.
+  const lastCommentEnd = text.lastIndexOf("*/");
+  const delimiter = /"([^"\n]*)"|([{};])|(?:#|\/\/)[^\n]*|\/\*|\s+|"|$/g;
+  for (let at = 0, line = 1; at < text.length;) {
+    const { 0: found, 1: quoted, 2: punctuation, index } = delimiter.exec(text)!;
+    if (found === "/*") {
+      // An unclosed comment is part of a bare word.
+      if (delimiter.lastIndex > lastCommentEnd) continue;
+      delimiter.lastIndex = text.indexOf("*/", delimiter.lastIndex) + 2;
+    }
+    if (index > at) yield { text: text.slice(at, index), line };
+    const token = quoted ?? punctuation;
+    if (token !== undefined) yield { text: token, line };
+    for (at = index; at < delimiter.lastIndex; at++) if (text[at] === "\n") line++;
+  }
 }
 
 function syntaxError(line: number, problem: string): DnsError {

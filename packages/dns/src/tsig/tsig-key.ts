@@ -1,4 +1,5 @@
 import { DnsError } from "../dns-error.ts";
+import { octetsFromBase64 } from "../message/rdata-field.ts";
 import { foldName, nameFromText, nameToText } from "../name/name.ts";
 
 /** The supported HMAC algorithms (RFC 8945 §6). MD5 and SHA-1 are rejected. */
@@ -95,5 +96,5 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
 function readBase64(text: string): Uint8Array | undefined {
   const packed = text.replace(/\s+/g, "");
   if (packed.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(packed)) return undefined;
-  return Uint8Array.from(atob(packed), (character) => character.charCodeAt(0));
+  return octetsFromBase64(packed);
 }

@@ -106,17 +106,14 @@ function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretByte
 }
 
 function readHexSecrets(text = ""): readonly Uint8Array[] {
-  return text
-    .split(/[\s,]+/)
-    .filter((line) => line !== "")
-    .map((line) => {
-      if (!/^[0-9a-fA-F]{32}$/.test(line))
-        throw new DnsError(
-          "BadKey",
-          "a cookie secret must be 32 hexadecimal digits; generate one with openssl rand -hex 16",
-        );
-      return Uint8Array.from(Buffer.from(line, "hex"));
-    });
+  return Array.from(text.matchAll(/[^\s,]+/g), ([line]) => {
+    if (!/^[0-9a-fA-F]{32}$/.test(line))
+      throw new DnsError(
+        "BadKey",
+        "a cookie secret must be 32 hexadecimal digits; generate one with openssl rand -hex 16",
+      );
+    return Uint8Array.from(Buffer.from(line, "hex"));
+  });
 }
 
 function readSigningKeys(texts: ReadonlyMap<string, string>): ReadonlyMap<string, readonly SigningKey[]> {
