@@ -1,6 +1,7 @@
 // For Meridian's other packages. These exports can change in any release.
 
 export { backgroundClock } from "./background-clock.ts";
+export { collectBody } from "./collect-body.ts";
 export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { partitionPoint } from "./partition-point.ts";

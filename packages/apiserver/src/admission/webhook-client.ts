@@ -1,5 +1,6 @@
 import { type EndpointSlice, isJsonObject, type JsonObject, type KubeObject } from "@meridian/kube";
-import { formatEndpoint, type HttpClient, messageOf, readBody } from "@meridian/runtime";
+import { formatEndpoint, type HttpClient, messageOf } from "@meridian/runtime";
+import { collectBody } from "@meridian/runtime/internal";
 import type { ApiContext } from "../context/api-context.ts";
 import { decodeJson, encodeJson } from "../json/json-text.ts";
 import { reviewVersions } from "../resource/rules/webhook-client-config.ts";
@@ -75,17 +76,14 @@ export class WebhookClient {
       body: Buffer.from(encodeJson(call.review)),
       signal,
     });
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    await readBody(response.body, (chunk) => {
-      bytes += chunk.length;
-      if (bytes > call.responseBytesMax)
-        throw new Error(`the response is larger than ${call.responseBytesMax} bytes`);
-      chunks.push(Buffer.from(chunk));
-    });
+    const body = await collectBody(
+      response.body,
+      call.responseBytesMax,
+      () => new Error(`the response is larger than ${call.responseBytesMax} bytes`),
+    );
     if (response.status < 200 || response.status > 299)
       throw new Error(`the webhook responded with HTTP status ${response.status}`);
-    const { value } = decodeJson(Buffer.concat(chunks).toString());
+    const { value } = decodeJson(body.toString());
     if (!isJsonObject(value)) throw new Error("the response is not a JSON object");
     return value;
   }

@@ -1,12 +1,11 @@
 import {
   NetworkError,
-  readBody,
   type Clock,
   type HttpClient,
   type HttpClientRequest,
   type Network,
 } from "@meridian/runtime";
-import { tryParseJson } from "@meridian/runtime/internal";
+import { collectBody, tryParseJson } from "@meridian/runtime/internal";
 import { jsonValues } from "../../../cache/budget/cache-cost.ts";
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
 import { omitUndefined } from "../../../resources/omit-undefined.ts";
@@ -128,17 +127,11 @@ export class WapiClient {
     );
     try {
       const response = await client.request({ ...this.#message(request, cookie), signal: limit.signal });
-      // One buffer, because an array per chunk costs hundreds of bytes even if the chunk has only one.
-      let buffer = Buffer.alloc(0);
-      let size = 0;
-      await readBody(response.body, (chunk) => {
-        size += chunk.length;
-        if (size > bodyBytesMax)
-          throw new WapiError(response.status, `${subject} returned more than ${bodyBytesMax} bytes`);
-        if (size > buffer.length) buffer = Buffer.concat([buffer], Math.min(2 * size, bodyBytesMax));
-        buffer.set(chunk, size - chunk.length);
-      });
-      const body = buffer.subarray(0, size);
+      const body = await collectBody(
+        response.body,
+        bodyBytesMax,
+        () => new WapiError(response.status, `${subject} returned more than ${bodyBytesMax} bytes`),
+      );
       if (response.status >= 300)
         throw new WapiError(response.status, refusalText(subject, response.status, body));
       return { content: contentOf(subject, body), cookie: cookieIn(response.headers["set-cookie"]) };
