@@ -119,7 +119,12 @@ export class LegacyMigrationController {
       isMigrated: isMigrated(legacy),
       successor: successor && { differences: isMigrated(legacy) ? [] : specDifferences(legacy, successor) },
     });
-    const ours = { object: legacy, finalizer: migrationFinalizer, signal };
+    const hasFinalizer = legacy.metadata.finalizers?.includes(migrationFinalizer) === true;
+    // A change replaces the whole list, and the cache may have dropped other controllers' finalizers.
+    const object =
+      hasFinalizer === (step.finalizer === "keep") ? legacy : await wholeGslb(client, legacy, signal);
+    if (object === undefined) return undefined;
+    const ours = { object, finalizer: migrationFinalizer, signal };
     if (step.finalizer === "keep") {
       const kept = await ensureFinalizer(client, legacyGslbType, ours);
       // The Gslb is deleted or terminating. Its watch event triggers another reconcile.

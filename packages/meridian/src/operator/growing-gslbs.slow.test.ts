@@ -290,3 +290,23 @@ for (const reference of ["embedded", "selected"])
     await settle(client().delete(legacyGslbType, ref));
     await assertFollowsHealth("a");
   });
+
+test("a migration keeps the finalizers that the cache drops", async () => {
+  const { fleet, client, settle, patch } = await open();
+  const definition = customResourceDefinitions.find(({ spec }) => spec.group === legacyGslbType.group)!;
+  await settle(client().apply(customResourceDefinitionType, definition, { fieldManager: "test" }));
+  const finalizers = async () =>
+    (await fleet.complete(client().get(legacyGslbType, ref))).metadata.finalizers;
+  await settle(
+    client().create<Gslb>(legacyGslbType, {
+      apiVersion: "k8gb.absa.oss/v1beta1",
+      kind: "Gslb",
+      metadata: { ...ref, finalizers: ["example.com/cleanup"], annotations: { ...exposed, ...dense } },
+      spec: { strategy, ingress: { rules: rulesFor(["a"]) } },
+    }),
+  );
+  await patch(legacyGslbType, { metadata: { labels: { "k8gb.io/migration-requested": "true" } } });
+  assert.deepEqual(await finalizers(), ["example.com/cleanup", "k8gb.io/legacy-migration-protection"]);
+  await settle(client().delete(legacyGslbType, ref));
+  assert.deepEqual(await finalizers(), ["example.com/cleanup"]);
+});
