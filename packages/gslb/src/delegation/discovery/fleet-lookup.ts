@@ -154,13 +154,14 @@ export class FleetLookup {
     const [delegation, fromProvider] = await Promise.all([
       this.delegation(zone, signal),
       // Ignore a provider failure. DNS or a peer may supply the names, and the next reconcile tries again.
-      provider?.members?.(zone, signal).catch(() => []) ?? [],
+      provider?.members === undefined ? [] : provider.members(zone, signal).catch(() => undefined),
     ]);
     signal.throwIfAborted();
     const isKnown = delegation.state === "known";
+    const isRead = fromProvider !== undefined && (isKnown || fromProvider.length > 0);
     // A failed read must not lift a refusal.
-    if (isKnown || fromProvider.length > 0 || members.refusal(zone.loadBalancedZone) === undefined)
-      members.setDelegated(zone, [...fromProvider, ...(isKnown ? delegation.nameServers : [])]);
+    if (isRead || members.refusal(zone.loadBalancedZone) === undefined)
+      members.setDelegated(zone, [...(fromProvider ?? []), ...(isKnown ? delegation.nameServers : [])]);
     if (!isKnown) return new Map();
     return new Map([...delegation.glue].map(([name, { A, AAAA }]) => [name, [...A, ...AAAA]]));
   }

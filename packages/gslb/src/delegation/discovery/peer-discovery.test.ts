@@ -127,6 +127,10 @@ for (const source of ["parent", "provider"])
       /^False TooManyPeers: the delegation of a.x would give it 129 peers, and the limit is 128;/,
     );
 
+    const { members: read } = provider;
+    provider.members = () => Promise.reject(new Error("unavailable"));
+    await settle(60_000);
+    provider.members = read;
     answers.set("x NS", "fail");
     stored = [];
     await settle(60_000);
