@@ -98,7 +98,8 @@ export class TrafficTracker extends EventEmitter<TrafficTrackerEvents> {
   get requestsDigest(): number {
     return (this.#requestsDigest ??= textHash(
       [...this.#local, ...this.failbacks]
-        .flatMap(({ state, object }) => (state === "active" ? [object.metadata.resourceVersion] : []))
+        .filter(({ state }) => state === "active")
+        .map(({ object: { metadata, data } }) => JSON.stringify([metadata.uid, metadata.annotations, data]))
         .sort()
         .join(),
     ));

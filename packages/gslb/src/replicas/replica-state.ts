@@ -13,7 +13,8 @@ export interface ReplicaState {
   readonly serial?: number | undefined;
   /**
    * A digest of what it publishes from the API server's data: its `_localtargets` zone, drains, failback requests and zone
-   * names. The outages of peers are left out, because two current replicas can have seen different ones.
+   * names. Its reports of peers' outages are left out, because two current replicas can have seen different ones. The
+   * hosts' reports count, because they say how a host is answered.
    */
   readonly view: string;
   /** A digest of the targets and policies in that zone. */
