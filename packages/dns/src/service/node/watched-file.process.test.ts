@@ -73,3 +73,13 @@ test("an inherited database counts against the memory limit, and one that failed
   assert.equal(await problemsOf(source), "");
   assert.match(await problemsOf(open(source.lastGood)), /at least 66 MiB.*last valid version stays in use/);
 });
+
+test("a database needs free memory, and a certificate is read without any", async (context) => {
+  const folder = await mkdtemp(join(tmpdir(), "meridian-watched-"));
+  context.after(() => rm(folder, { recursive: true }));
+  const file = watchedFile(join(folder, "small"));
+  await writeFile(file.path, "small");
+  context.mock.method(process, "constrainedMemory", () => 2 ** 20);
+  await assert.rejects(file.read({ isText: false }), /too little of the memory limit of 1 MiB is free/);
+  assert.equal((await file.read()).length, 5);
+});

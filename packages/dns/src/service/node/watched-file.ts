@@ -18,8 +18,8 @@ export function watchedFile(path: string): WatchedFile {
   return {
     path,
     checkMemory,
-    // Once the caller has returned, this collects the garbage if the process is near its limit.
-    release: (bytes) => void setImmediate(() => hasRoom(processMemory(), bytes)),
+    // Deferred, because the caller still refers to the memory.
+    release: (bytes) => void setImmediate(collectIfNearLimit, bytes),
     async stamp() {
       try {
         const { ino, size, mtimeMs, ctimeMs } = await stat(path);
@@ -37,7 +37,8 @@ export function watchedFile(path: string): WatchedFile {
         processMiB + Math.floor(((options?.heldBytes ?? 0) + loadFactor * stats.size) / 2 ** 20);
       if (neededMiB > Math.max(processMiB, (process.constrainedMemory() || Infinity) / 2 ** 20))
         throw new RangeError(`a file of this size needs a memory limit of at least ${neededMiB} MiB`);
-      checkMemory(stats.size);
+      // Without options, the file is a certificate, whose renewal must not fail near the limit.
+      if (options !== undefined) checkMemory(stats.size);
       return readFile(path);
     },
   };
@@ -50,4 +51,9 @@ function checkMemory(nextBytes: number): void {
     "TooLarge",
     `too little of the memory limit of ${Math.round(memory.limitBytes / 2 ** 20)} MiB is free; raise the limit, or use a smaller database`,
   );
+}
+
+function collectIfNearLimit(distanceBytes: number): void {
+  const { limitBytes, neededBytes, collector } = processMemory();
+  if (neededBytes() + distanceBytes > limitBytes) collector.collect();
 }
