@@ -392,7 +392,7 @@ export class SecondaryZone implements AsyncDisposable {
       if (!(error instanceof DnsError) || usedOctets < 2 ** 20) throw error;
       throw new DnsError(
         "TooLarge",
-        `${error.message}. A transfer must fit beside the served version, which takes ${mebibytes(usedOctets)} MiB, including ${mebibytes(this.#reclaimableBytes)} MiB freed by earlier changes; to release it, restart without the zone's files in copyFolder`,
+        `${error.message}. A transfer must fit beside the served version, which takes ${mebibytes(usedOctets)} MiB, including ${mebibytes(this.#reclaimableBytes)} MiB freed by earlier changes. To free the served version, delete the zone's files in copyFolder and restart`,
       );
     }
   }

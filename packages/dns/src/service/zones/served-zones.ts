@@ -127,7 +127,8 @@ export class ServedZones implements AsyncDisposable {
             this.#served.size === 0
               ? ""
               : ". A reload needs room for the old and the new version of each changed zone, so a restart may also help";
-          const others = prepared.size < 2 ? "" : `. The ${prepared.size} zones before it count too`;
+          const others =
+            prepared.size < 2 ? "" : `. ${prepared.size} zones that were read earlier also use this memory`;
           problems.push(`${each.file.path}: ${dnsErrorText(error)}${others}${restart}`);
           // The memory is exhausted, so the remaining files would fail too.
           return [];
