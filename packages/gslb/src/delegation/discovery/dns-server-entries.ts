@@ -1,4 +1,4 @@
-import { isAddressUnconfirmed, type AddressFamily } from "../../names/address-family.ts";
+import { familyOf, isAddressUnconfirmed, type AddressFamily } from "../../names/address-family.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 
@@ -29,6 +29,15 @@ export function dnsServerEntries(
     return [...addresses.map((address) => ({ name, address })), ...kept];
   });
   return entries.sort((a, b) => compare(a.name, b.name) || compare(a.address, b.address));
+}
+
+/** Keeps the first addresses in sorted order, so that all replicas keep the same. Each family gets half, if it has that many. */
+export function firstAddresses(addresses: readonly string[], max: number): readonly string[] {
+  const [v4, v6] = [true, false].map((isV4) =>
+    addresses.filter((address) => (familyOf(address) === "A") === isV4).sort(),
+  ) as [string[], string[]];
+  const kept = v6.slice(0, Math.max(Math.floor(max / 2), max - v4.length));
+  return [...v4.slice(0, max - kept.length), ...kept];
 }
 
 /** Whether two lists have the same entries, ignoring order but not duplicates. */

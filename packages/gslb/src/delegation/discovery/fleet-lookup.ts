@@ -1,5 +1,5 @@
 import type { DnsClient, Verdict } from "@meridian/dns";
-import type { Endpoint } from "@meridian/runtime";
+import type { Endpoint, Logger } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import { nameServerName, type ZonePair } from "../../names/zone-names.ts";
@@ -9,7 +9,7 @@ import { knownAddresses } from "../../references/addresses/exposed-addresses.ts"
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 import { ChildAbort } from "../../tasks/child-abort.ts";
 import type { DelegationProvider } from "../providers/delegation-provider.ts";
-import { addressesOf, dnsServerEntries, type ServerLookup } from "./dns-server-entries.ts";
+import { addressesOf, dnsServerEntries, firstAddresses, type ServerLookup } from "./dns-server-entries.ts";
 import { lookUpDelegation, type ParentDelegation } from "./parent-delegation.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 
@@ -22,7 +22,12 @@ export interface FleetLookupOptions {
   readonly edgeServers: () => readonly Endpoint[];
   readonly members: ZoneMembers;
   readonly provider: DelegationProvider | undefined;
+  readonly log?: Pick<Logger, "warn">;
 }
+
+/** The addresses of all peers of a zone. Each costs sockets and an entry in the ZoneDelegation's status. */
+const zoneAddressesMax = 512;
+const peerAddressesMin = 2;
 
 export interface PeerReport {
   readonly geoTag: string;
@@ -34,6 +39,8 @@ export interface PeerReport {
 /** DNS lookups for a zone's clusters: their names in the parent zone, their addresses, and their NS sets. */
 export class FleetLookup {
   readonly #options: FleetLookupOptions;
+  /** The zones whose peers had too many addresses at the last lookup. */
+  readonly #truncatedZones = new Set<string>();
 
   constructor(options: FleetLookupOptions) {
     this.#options = options;
@@ -59,7 +66,7 @@ export class FleetLookup {
     const tags = members.candidates(zone.loadBalancedZone);
     using abort = new ChildAbort(signal);
     const found = await Promise.all(tags.map((tag) => this.#peer(zone, tag, abort.signal)));
-    return new Map(
+    const lookups = new Map(
       tags.map((tag, index) => {
         const lookup = found[index]!;
         const addresses = glue?.get(canonicalName(lookup.name)) ?? [];
@@ -67,6 +74,26 @@ export class FleetLookup {
         return [tag, isFound || addresses.length === 0 ? lookup : { name: lookup.name, addresses }];
       }),
     );
+    this.#limitAddresses(canonicalName(zone.loadBalancedZone), lookups);
+    return lookups;
+  }
+
+  #limitAddresses(zone: string, lookups: Map<string, ServerLookup>): void {
+    const { config, log } = this.#options;
+    const limit = Math.max(peerAddressesMin, Math.floor(zoneAddressesMax / lookups.size));
+    const truncated: string[] = [];
+    for (const [geoTag, lookup] of lookups) {
+      if ("failed" in lookup || lookup.addresses.length <= limit || config.peers.has(geoTag)) continue;
+      lookups.set(geoTag, { ...lookup, addresses: firstAddresses(lookup.addresses, limit) });
+      truncated.push(lookup.name);
+    }
+    if (truncated.length === 0) return void this.#truncatedZones.delete(zone);
+    if (!this.#truncatedZones.has(zone))
+      log?.warn(
+        "a peer's name server has too many addresses, and only the first are used; remove some from the parent zone",
+        { zone, nameServer: truncated[0], peers: truncated.length, limit },
+      );
+    this.#truncatedZones.add(zone);
   }
 
   /** Queries all peers for the zone's NS set in parallel, so that unreachable ones cost a single timeout. */

@@ -98,7 +98,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
     events: inputs.events,
     config,
     members,
-    fleet: new FleetLookup({ dnsClient, config, members, provider, edgeServers }),
+    fleet: new FleetLookup({ dnsClient, config, members, provider, edgeServers, log: runtime.log }),
     provider,
     meter,
     ownAddresses: loggingChanges(runtime.log, () =>
