@@ -6,6 +6,7 @@ import {
 } from "@meridian/controller";
 import type { KubeObject } from "@meridian/kube";
 import { messageOf, type Runtime } from "@meridian/runtime";
+import { mebibytesText } from "../config/budget-config.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -146,9 +147,20 @@ export class LocalSnapshot implements InformerObserver {
     return informer;
   }
 
+  /** A file that this operator has written takes at most a fifth of the limit. */
+  async #readFile(path: string): Promise<Uint8Array | undefined> {
+    const { disk } = this.#runtime;
+    const bytesMax = this.#options.config.budget?.cacheBytes ?? Infinity;
+    await using file = await disk.openReader?.(path);
+    const sizeBytes = file?.sizeBytes ?? (await disk.read(path))?.length ?? 0;
+    if (sizeBytes > bytesMax)
+      throw new RangeError(`it exceeds the cache budget of ${mebibytesText(bytesMax)}`);
+    return await disk.read(path);
+  }
+
   async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<void> {
-    const { clock, disk, log } = this.#runtime;
-    const snapshot = await disk.read(path.slice(1)).then(
+    const { clock, log } = this.#runtime;
+    const snapshot = await this.#readFile(path.slice(1)).then(
       (bytes) => bytes && decodeSnapshot(bytes, { owner: this.#owner, now: clock.now(), maxAgeSeconds }),
       (cause: unknown) => `it cannot be read: ${messageOf(cause)}`,
     );

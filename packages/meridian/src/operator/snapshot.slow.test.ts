@@ -300,6 +300,15 @@ test("a failing disk is logged once, affects no answer, and is written to again 
 const ref = { namespace: "demo", name: "app" };
 const smallCaches = { MERIDIAN_BUDGET_CACHE_MIB: "1" };
 
+test("a snapshot file that exceeds the cache budget is not read", async () => {
+  const { eu, pass, cut, complete, logged } = await startFleet();
+  cut();
+  await complete(eu.node.runtime.disk.replace(file, new Uint8Array(2 ** 21)));
+  await eu.restart(smallCaches);
+  await pass(10_000);
+  assert.match(JSON.stringify(logged), /it cannot be read: it exceeds the cache budget of 1 MiB/);
+});
+
 /** Makes the Ingress of `app` too large for eu's caches. */
 async function startWithIgnoredIngress(resourceRef: object) {
   const fleet = await startFleet();
