@@ -351,8 +351,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "DatabaseMissing",
         "False",
-        "The database file does not exist or cannot be read.",
-        "Check `MERIDIAN_GEOIP_DATABASE` and its volume.",
+        "The database file does not exist, cannot be read, or does not fit in memory.",
+        "Check `MERIDIAN_GEOIP_DATABASE` and its volume, or add three times the file's size to the memory limit.",
       ],
       ["DatabaseUnusable", "False", "The file is not a valid MaxMind database.", "Replace the file."],
       [

@@ -35,7 +35,7 @@ import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
 import { ServedZones } from "./zones/served-zones.ts";
-import { zoneLimits, type ZoneLimits } from "./zones/zone-memory.ts";
+import { zoneLimits } from "./zones/zone-memory.ts";
 
 /** Settings that are fixed when the listeners are created. Changing one requires a restart. */
 const fixedSettings = [
@@ -163,6 +163,8 @@ export class DnsService implements AsyncDisposable {
     const reloaded = this.#reloading.then(async () => {
       const prepared = await this.#prepare(settings);
       // Run the steps that can fail before those that change state.
+      const problem = this.#zones.roomProblem(prepared.zones, { startsWorkers: false });
+      if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
       await this.#queryLogFile?.reopen();
       await this.#apply(prepared);
       const changed = fixedSettings.filter((key) => !isDeepStrictEqual(this.#settings[key], settings[key]));
@@ -193,10 +195,10 @@ export class DnsService implements AsyncDisposable {
       proxies,
       queryLog: log,
     });
-    const limits = await this.#openZones(workers);
+    await this.#openZones(workers);
     const prepared = await this.#prepare(settings, stopping);
     // Checked before the journals are replayed, because acknowledged updates must not prevent a start.
-    const problem = workers && limits.workerProblem(prepared.zones.length);
+    const problem = this.#zones.roomProblem(prepared.zones, { startsWorkers: workers !== undefined });
     if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
     await this.#apply(prepared, stopping);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
@@ -224,7 +226,7 @@ export class DnsService implements AsyncDisposable {
     if (settings.metrics !== undefined) await this.#serveMetrics(workers, log);
   }
 
-  async #openZones(workers: UdpWorkers | undefined): Promise<ZoneLimits> {
+  async #openZones(workers: UdpWorkers | undefined): Promise<void> {
     const runtime = this.#runtime;
     const authority = this.#authority;
     const { clock, log } = runtime;
@@ -272,7 +274,6 @@ export class DnsService implements AsyncDisposable {
       transfer: transfers.answer,
       rateLimit: authority.rateLimit,
     });
-    return limits;
   }
 
   async #prepare(settings: DnsSettings, signal?: AbortSignal): Promise<Prepared> {

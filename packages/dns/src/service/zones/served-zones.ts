@@ -150,6 +150,16 @@ export class ServedZones implements AsyncDisposable {
     return zones;
   }
 
+  /** See `ZoneLimits.roomProblem`. */
+  roomProblem(
+    prepared: readonly PreparedZone[],
+    { startsWorkers }: { readonly startsWorkers: boolean },
+  ): string | undefined {
+    const added = prepared.filter((zone) => "primaries" in zone && !this.#served.has(zone.origin));
+    const workerZones = startsWorkers ? prepared.length : 0;
+    return this.#options.limits.roomProblem({ secondaries: added.length, workerZones });
+  }
+
   /**
    * Replays the update journals onto the newly read zones. This is the last step before `apply`.
    *

@@ -42,12 +42,18 @@ test("a small zone can be reloaded although a fixed limit is used up", () => {
 });
 
 test("the workers need more room beside many zones", () => {
-  assert.equal(limitsOf({ live: 215, garbage: 30 }).workerProblem(1), undefined);
+  assert.equal(
+    limitsOf({ live: 215, garbage: 30 }).roomProblem({ secondaries: 0, workerZones: 1 }),
+    undefined,
+  );
   assert.match(
-    limitsOf({ live: 215 }).workerProblem(6_000)!,
+    limitsOf({ live: 215 }).roomProblem({ secondaries: 0, workerZones: 6_000 })!,
     /UDP worker threads do not fit in .* 256 MiB; serve fewer/,
   );
-  assert.equal(limitsOf({ live: 215 }, { memoryMiB: 100 }).workerProblem(6_000), undefined);
+  assert.equal(
+    limitsOf({ live: 215 }, { memoryMiB: 100 }).roomProblem({ secondaries: 0, workerZones: 6_000 }),
+    undefined,
+  );
 });
 
 test("the default number of workers follows the cores, within half of the memory", () => {
@@ -57,4 +63,10 @@ test("the default number of workers follows the cores, within half of the memory
     [workers(1, 4096), workers(32, 4096), workers(32, 256), workers(32, 256, 2), workers(32, 48)],
     [1, 31, 4, 2, 1],
   );
+});
+
+test("new secondary zones need room before they have any records", () => {
+  const fits = (live: number, secondaries: number): boolean =>
+    limitsOf({ live }).roomProblem({ secondaries, workerZones: 0 }) === undefined;
+  assert.deepEqual([fits(100, 3_000), fits(100, 4_000), fits(256, 0)], [true, false, true]);
 });

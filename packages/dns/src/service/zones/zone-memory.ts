@@ -10,6 +10,8 @@ const baseBytes = 76 * mebibyte;
 const workerBytes = 12 * mebibyte;
 /** The most that a worker takes while it starts and warms up. */
 const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
+/** Without its records, but with its first transfer. */
+const secondaryZoneBytes = 48 * 1024;
 const limitBytesMin = 16 * mebibyte;
 /** Zones up to this size can be reloaded although updates to another zone have used up a fixed limit. */
 const smallLoadBytes = mebibyte / 2;
@@ -29,8 +31,12 @@ export interface ZoneLimits {
    * @throws DnsError `TooLarge`
    */
   checkLoad(readBytes: number, nextBytes: number): void;
-  /** Why the UDP workers would not fit beside the zones that have been read, if so. */
-  workerProblem(zoneCount: number): string | undefined;
+  /**
+   * Why what follows the reading of zone files would not fit, if so.
+   *
+   * @param pending the secondary zones that will be opened, and the zones for which UDP workers will be started
+   */
+  roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
 }
@@ -73,7 +79,10 @@ export function zoneLimits(
         mebibytes === undefined
           ? Math.max(limitBytesMin, freeBytes - (kind === "primary" ? secondary : primary).usedBytes)
           : mebibytes * mebibyte,
-      remedy: `shrink the zone, or raise ${mebibytes === undefined ? "the memory limit or set " : ""}${setting}.memoryMiB${kind === "primary" ? " and restart" : ""}`,
+      remedy:
+        mebibytes === undefined
+          ? `shrink the zone, or raise the memory limit, which the default of ${setting}.memoryMiB follows`
+          : `shrink the zone, or raise ${setting}.memoryMiB${kind === "primary" ? " and restart" : ""}`,
       onRelease,
     });
   const secondary = limit("secondary", "transfersIn", transfersIn?.memoryMiB);
@@ -93,9 +102,11 @@ export function zoneLimits(
         );
       if (!isMeasured && readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
     },
-    workerProblem(zoneCount) {
-      const bytes = forAllWorkers(workerStartBytes.base + zoneCount * workerStartBytes.perZone);
-      if (!isMeasured || hasRoom(memory, bytes)) return undefined;
+    roomProblem({ secondaries, workerZones }) {
+      const threadBytes =
+        workerZones === 0 ? 0 : forAllWorkers(workerStartBytes.base + workerZones * workerStartBytes.perZone);
+      const bytes = threadBytes + secondaries * secondaryZoneBytes;
+      if (!isMeasured || bytes === 0 || hasRoom(memory, bytes)) return undefined;
       return `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
     },
     discard(bytes) {
