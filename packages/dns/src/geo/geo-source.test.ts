@@ -51,7 +51,7 @@ interface Fixture {
   readonly problems: GeoProblem[][];
   states(): number;
   /** Returns the groups selected for a client in 192.0.0.0/8: `eu`, `us` or `eu,us`. */
-  chosen(): string;
+  readonly chosen: () => string;
 }
 
 function open(before?: Fixture): Fixture {
