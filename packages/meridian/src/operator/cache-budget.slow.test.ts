@@ -23,6 +23,8 @@ import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
 const served = ["192.0.2.1"];
+/** It is cached at any length, and has no effect without a health check. */
+const cachedAnnotation = "meridian/health-check-body";
 const padding = { padding: "x".repeat(200_000) };
 /** More applications than the caches can hold before they are served. */
 const manyNames = Array.from({ length: 80 }, (_, index) => `new${index}`);
@@ -133,7 +135,7 @@ test("explain and status disregard the last status of each ignored Gslb, until i
   const { fleet, client, settle, answer, createApp } = await open();
   await settle(createApp("second"));
   const setSize = async (count: number) => {
-    const body = { metadata: { annotations: { "meridian/dense": count > 0 ? ",".repeat(count) : null } } };
+    const body = { metadata: { annotations: { [cachedAnnotation]: count > 0 ? ",".repeat(count) : null } } };
     for (const name of ["app", "second"])
       await settle(client().patch(gslbType, { namespace: "demo", name }, { type: "merge", body }));
   };
@@ -158,7 +160,7 @@ for (const kind of ["keyed", "keyless"] as const)
   test(`explain leads with the ignored Gslb of a host that a ${kind} peer still serves`, async () => {
     const settings = { eu: { MERIDIAN_BUDGET_CACHE_MIB: "1" } };
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind }, {}, settings);
-    await fleet.annotate("eu", "main", { "meridian/dense": ",".repeat(30_000) });
+    await fleet.annotate("eu", "main", { [cachedAnnotation]: ",".repeat(30_000) });
     await fleet.pass(90_000);
     const sources = [...fleet.clusters].map(([name, { client }]) => ({ name, client }));
     const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
@@ -262,7 +264,7 @@ test("status counts ignored Gslbs and reports an error, unlike for objects that 
   const { fleet, client, settle, flood, status, refused } = await open();
   await flood("demo", "abcdef");
   assert.deepEqual(await status(), [undefined, []]);
-  const annotations = { "meridian/padding": padding.padding };
+  const annotations = { [cachedAnnotation]: padding.padding };
   await settle(createGslb(client(), "large", { strategy: { type: "roundRobin" }, annotations }));
   assert.deepEqual([refused(), await status()], [["Gslb demo/large"], [1, ["OverBudget"]]]);
   const events = await fleet.complete(client().list(eventType, { namespace: "demo" }));
@@ -493,7 +495,7 @@ test("deleted Gslbs in their grace period count against the caches, and the larg
   await settle(client().delete(gslbType, { namespace: "demo", name: "app" }));
   for (const name of "abcdef") {
     await settle(createIngress(client(), name, { targets: served }));
-    const annotations = { "meridian/padding": "x".repeat(100_000) };
+    const annotations = { [cachedAnnotation]: "x".repeat(100_000) };
     await settle(createGslb(client(), name, { strategy: { type: "roundRobin" }, annotations }));
     await settle(client().delete(gslbType, { namespace: "demo", name }));
   }
