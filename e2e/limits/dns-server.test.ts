@@ -68,15 +68,15 @@ await describeLimits("meridian dns", () => {
 
   test("thousands of small zones are refused if the UDP worker would not fit beside them", async () => {
     await writeFile(`${folder}/tiny.zone`, zoneHead);
-    const zones = Array.from({ length: 6_500 }, (_, index) => ({
+    const zones = Array.from({ length: 7_300 }, (_, index) => ({
       origin: `z${index}.test`,
       file: "tiny.zone",
     }));
     const config = { listen: [`${server}:${await freePort()}`], workers: 1, zones };
     await writeFile(`${folder}/many.yaml`, JSON.stringify(config));
     await using container = await start("dns --config /data/many.yaml");
+    await untilLogged(container, /not fit in the memory limit of 256 MiB; .* raise the memory limit/);
     assert.equal(await container.exited, 1, container.log());
-    assert.match(container.log(), /not fit in the memory limit of 256 MiB; .* raise the memory limit/);
   });
 
   test("updates stop growing a zone at the memory limit, and the acknowledged ones survive a restart", async () => {
