@@ -100,7 +100,7 @@ export class ClusterCache implements ReferenceSource {
     this.slices = informer(endpointSliceType, trimEndpointSlice, { secondConnection: true });
     this.#exposure = new ExposureIndex(this.services);
     for (const each of this.#referenced) this.#labels.set(each, new LabelIndex(each));
-    this.#sliceIndex = new SliceIndex(this.slices);
+    this.#sliceIndex = new SliceIndex(this.slices, budget);
   }
 
   get all(): readonly SourceInformer[] {
@@ -132,14 +132,13 @@ export class ClusterCache implements ReferenceSource {
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
     const slices = this.sliceSummaries(key);
-    const backend = memoizeOnList(slices, ["backend", this.services.versionOf(key), ports], () =>
-      backendState(this.services.lister.get(key), slices, ports),
+    const version = this.services.versionOf(key);
+    const isOmitted = version === undefined && this.omission(this.services.type, key) !== undefined;
+    if (isOmitted && slices.length === 0) return { state: "notFound", readyEndpoints: 0, isIgnored: true };
+    // The ports of an omitted Service are unknown, so the endpoints of all its ports count.
+    return memoizeOnList(slices, ["backend", version, isOmitted, ports], () =>
+      backendState(isOmitted ? {} : this.services.lister.get(key), slices, ports),
     );
-    const isIgnored =
-      backend.state === "notFound"
-        ? this.omission(this.services.type, key) !== undefined
-        : this.budget?.hasOmittedSlices(key) === true;
-    return isIgnored ? { ...backend, isIgnored } : backend;
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {

@@ -36,7 +36,7 @@ test("a Service's list of summaries is reused until a slice changes, moves or is
   ]) {
     change();
     await clock.advance(1_000);
-    readyCounts.push(index.summariesOf("demo/web").flatMap(({ ready }) => ready).length);
+    readyCounts.push(index.summariesOf("demo/web").reduce((sum, { ready }) => sum + ready.length, 0));
   }
   assert.deepEqual(readyCounts, [19, 18, 17, 16]);
 });

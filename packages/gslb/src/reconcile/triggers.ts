@@ -21,6 +21,7 @@ import { legacyGslbs } from "../resources/legacy-gslb.ts";
 import { ingressObjects, kindName, serviceObjects, type ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { isTrimmed } from "../resources/trimmed-gslb.ts";
+import { namespaceOf } from "../tasks/namespace-of.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { FanOut } from "./fan-out.ts";
 import type { GslbController } from "./gslb-controller.ts";
@@ -133,13 +134,13 @@ function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
   });
   const serviceOf = (slice: EndpointSlice | undefined): string | undefined =>
     slice && serviceKeyOf(slice)?.[0];
+  const replanReaders = (service: string): void =>
+    urgent.add([index.ofService(service), ...index.ofSlices(service, "readiness")], namespaceOf(service));
   const changed = (old: EndpointSlice | undefined, slice: EndpointSlice | undefined): void => {
     const { namespace = "" } = (slice ?? old)!.metadata;
     const service = serviceOf(slice);
     if (serviceOf(old) !== service || !deepEqual(old?.ports, slice?.ports))
-      for (const each of [serviceOf(old), service])
-        if (each !== undefined)
-          urgent.add([index.ofService(each), ...index.ofSlices(each, "readiness")], namespace);
+      for (const each of [serviceOf(old), service]) if (each !== undefined) replanReaders(each);
     if (old === undefined || slice === undefined || service === undefined) return;
     if (readyEndpoints(old) !== readyEndpoints(slice)) urgent.add([index.ofService(service)], namespace);
     else if (!deepEqual(sizeOf(old), sizeOf(slice))) byShare.add([index.ofService(service)], namespace);
@@ -149,6 +150,7 @@ function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
     if (readinessOf(old) !== readinessOf(slice)) urgent.add(index.ofSlices(service, "readiness"), namespace);
   };
   cache.slices.addHandler(onEveryChange(changed));
+  cache.budget?.on("slices", replanReaders);
 }
 
 function sizeOf(slice: EndpointSlice): readonly number[] {
@@ -184,7 +186,7 @@ function watchReferences({ cache, gslbs, zones }: TriggerTargets, urgent: FanOut
   cache.optional.onChange(changed);
   cache.budget?.on("change", (type, key) => {
     const old = { apiVersion: apiVersionOf(type), kind: type.kind, metadata: parseObjectKey(key) };
-    changed({ ...type, versions: [type.version] }, { old });
+    changed(type === cache.services.type ? serviceObjects : { ...type, versions: [type.version] }, { old });
   });
   cache.optional.onState((kind) => enqueue(gslbs.index.ofKind(kind)));
 

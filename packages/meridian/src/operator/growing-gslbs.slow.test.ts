@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { customResourceDefinitions, gslbType, legacyGslbType, type Gslb } from "@meridian/gslb";
 import {
   customResourceDefinitionType,
-  endpointSliceType,
   findCondition,
   ingressType,
   type Ingress,
@@ -235,29 +234,6 @@ test("a host that is removed from spec.ingress is withdrawn although the generat
   assert.deepEqual(answer("b"), []);
   await assertFollowsHealth("a");
   assert.deepEqual(answer("b"), []);
-});
-
-test("a host that is unhealthy while an EndpointSlice is ignored names the cause", async () => {
-  const { client, settle, createEmbedding, answer, gslb } = await open();
-  await createEmbedding(["a"]);
-  for (const name of numbered("large", 16))
-    await settle(
-      client().create(endpointSliceType, {
-        apiVersion: "discovery.k8s.io/v1",
-        kind: "EndpointSlice",
-        addressType: "IPv4" as const,
-        metadata: { ...ref, name, labels: { "kubernetes.io/service-name": "app" } },
-        endpoints: Array.from({ length: 1_000 }, (_, at) => ({
-          addresses: [`10.245.${at >> 8}.${at & 255}`],
-          conditions: { ready: name === "large9" },
-          nodeName: "node",
-        })),
-      }),
-    );
-  await settle(setBackendReady(client(), "app", false));
-  assert.deepEqual(answer("a"), []);
-  const { message } = findCondition((await gslb()).status!.conditions, "Healthy")!;
-  assert.match(message, /an EndpointSlice of Service demo\/app is ignored, because its namespace exceeds/);
 });
 
 for (const reference of ["embedded", "selected"])

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
 import { drainConfigMap, gslbType } from "@meridian/gslb";
-import { configMapType, ingressType, serviceType } from "@meridian/kube";
+import { configMapType, endpointSliceType, ingressType, serviceType } from "@meridian/kube";
 import type { HttpHandler } from "@meridian/runtime";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import { installCrds } from "../playground/cluster/install-crds.ts";
@@ -343,6 +343,33 @@ for (const [how, resourceRef] of Object.entries({
       const expected = meanwhile === "stays" ? targets.eu : targets.us;
       assert.deepEqual([eu.answer(), us.answer()], [expected, expected]);
     });
+
+test("the snapshot has the last health of a backend whose Service and EndpointSlice are ignored", async () => {
+  const { eu, pass, cut, complete, simulation } = await startFleet();
+  const cachedCounts = () =>
+    [serviceType, endpointSliceType].map(
+      ({ kind }) => eu.balancer.operator.copies.find(({ type }) => type.kind === kind)!.status.objects,
+    );
+  const before = cachedCounts();
+  await eu.restart(smallCaches);
+  const ports = Array.from({ length: 19_000 }, (_, at) => ({ name: `p${at}`, port: at + 1 }));
+  await complete(eu.client.patch(serviceType, ref, { type: "merge", body: { spec: { ports } } }));
+  await complete(eu.client.patch(endpointSliceType, ref, { type: "merge", body: { ports } }));
+  for (const isReady of [false, true]) {
+    await pass(70_000);
+    await eu.setReady(isReady);
+    await pass(3_000);
+    cut();
+    await eu.restart(smallCaches);
+    await pass(10_000);
+    assert.equal(eu.answer(), isReady ? targets.eu : targets.us);
+    assert.deepEqual(
+      cachedCounts(),
+      before.map((count) => count - 1),
+    );
+    simulation.heal();
+  }
+});
 
 test("the snapshot has an object that was fetched again after it had been ignored", async () => {
   const { eu, pass, cut, complete } = await startFleet();

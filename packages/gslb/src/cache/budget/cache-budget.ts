@@ -13,9 +13,9 @@ import {
   parseObjectKey,
   type KubeObject,
 } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
 import type { Selection } from "../../references/reference-source.ts";
+import type { SliceSummary } from "../../references/service-ports.ts";
 import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
@@ -43,6 +43,8 @@ import { mapLimitFor } from "./map-limit.ts";
 import { OmittedKeys } from "./omitted-keys.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { surelyMatches } from "./selector-keys.ts";
+import { SliceKeys } from "./slice-keys.ts";
+import { omittedSliceSummary } from "./slice-readiness.ts";
 import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
@@ -60,12 +62,14 @@ export interface CacheBudgetOptions {
 interface CacheBudgetEvents {
   /** An object has been omitted, or an omitted one has been deleted or relabelled. Informer handlers may have seen none of that. */
   change: [type: Informer["type"], key: string];
+  /** The result of `omittedSlices` may have changed. */
+  slices: [serviceKey: string];
   /** What the caches take of the total budget, or would take of a larger one, has changed. */
   charge: [bytes: number, wantedBytes: number];
 }
 
 /** What the snapshot keeps of an omitted object. */
-export type SavedOmission = Pick<CacheDemand, "key" | "usedAs" | "selectedAs">;
+export type SavedOmission = Pick<CacheDemand, "key" | "usedAs" | "selectedAs" | "readiness">;
 
 type KindOfInformer = Pick<Informer["type"], "group" | "plural">;
 
@@ -112,8 +116,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #cutoffs: ReadonlyMap<string, Cutoff> = new Map();
   /** The object to report for each namespace that overflows, or whose omitted objects have not returned yet. */
   #reported: ReadonlyMap<string, CacheDemand> = new Map();
-  /** By namespace. Computed on demand, and again after each change there. */
-  readonly #servicesWithOmittedSlices = new Map<string, ReadonlySet<string>>();
+  readonly #sliceKeys = new SliceKeys();
   #grownBytes = 0;
   #peerOnlyBytes = 0;
   #peerCount: number;
@@ -303,13 +306,14 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return undefined;
   }
 
-  hasOmittedSlices(serviceKey: string): boolean {
+  /** The EndpointSlices of a Service that are not cached. */
+  omittedSlices(serviceKey: string): readonly SliceSummary[] {
     const { omitted, demands } = this.#trackedKind(endpointSliceType)!;
-    const namespace = namespaceOf(serviceKey);
-    if (!omitted.hasAnyIn(namespace)) return false;
-    const collect = (): ReadonlySet<string> =>
-      new Set(Array.from(omitted.missingIn(namespace), (key) => demands.get(key)!.usedAs));
-    return getOrInsert(this.#servicesWithOmittedSlices, namespace, collect).has(serviceKey);
+    if (!omitted.hasAnyIn(namespaceOf(serviceKey))) return [];
+    return this.#sliceKeys
+      .of(serviceKey)
+      .filter((key) => omitted.isMissing(key))
+      .map((key) => omittedSliceSummary(demands.get(key)!.readiness!));
   }
 
   /** The omitted objects that served Gslbs may refer to. After a start from the snapshot, they must not count as deleted. */
@@ -320,8 +324,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return tracked.omitted.missing().flatMap((key) => {
       const demand = tracked.demands.get(key)!;
       const cutoff = this.#cutoffs.get(namespaceOf(key));
-      const { usedAs, selectedAs } = demand;
-      return cutoff === undefined || mayBeUsed(demand, cutoff) ? { key, usedAs, selectedAs } : [];
+      const { usedAs, selectedAs, readiness } = demand;
+      return cutoff === undefined || mayBeUsed(demand, cutoff) ? { key, usedAs, selectedAs, readiness } : [];
     });
   }
 
@@ -367,13 +371,24 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   /** Replaces an object's demand. @returns the demand that counts, which includes a Gslb's planned hosts */
-  #count({ demands, planned }: Tracked, stored: CacheDemand): CacheDemand {
+  #count(tracked: Tracked, stored: CacheDemand): CacheDemand {
+    const { demands, planned } = tracked;
     const before = demands.get(stored.key);
     if (before !== undefined) this.#accounts.remove(before);
     const demand = planned.addTo(stored);
     demands.set(demand.key, demand);
     this.#accounts.add(demand);
+    this.#updateSlice(tracked, before, demand);
     return demand;
+  }
+
+  #updateSlice({ omitted }: Tracked, before: CacheDemand | undefined, after?: CacheDemand): void {
+    if (before?.usedAs === after?.usedAs && deepEqual(before?.readiness, after?.readiness)) return;
+    if (before?.readiness !== undefined) this.#sliceKeys.delete(before.usedAs, before.key);
+    if (after?.readiness !== undefined) this.#sliceKeys.add(after.usedAs, after.key);
+    for (const demand of [before, after])
+      if (demand?.readiness !== undefined && omitted.isMissing(demand.key))
+        this.emit("slices", demand.usedAs);
   }
 
   #recount(tracked: Tracked, key: string): void {
@@ -399,7 +414,6 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const wasOmitted = tracked.omitted.stateOf(key) === "omitted";
     const cachedBytes = wasOmitted ? 0 : (before?.bytes ?? 0);
     const demand = this.#count(tracked, stored);
-    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
     if (wasOmitted && !deepEqual(before?.selectedAs, demand.selectedAs))
       this.emit("change", tracked.informer.type, key);
     if (!this.#fits(demand)) this.#omit(tracked, key);
@@ -421,7 +435,6 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #afterList(tracked: Tracked): void {
-    this.#servicesWithOmittedSlices.clear();
     tracked.isIncomplete = false;
     tracked.cancelFetch?.();
     // An object may have got room after the list had passed it.
@@ -436,7 +449,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     tracked.demands.delete(key);
     tracked.planned.delete(key);
     this.#accounts.remove(demand);
-    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
+    this.#updateSlice(tracked, demand);
     if (tracked.omitted.delete(key)) this.emit("change", tracked.informer.type, key);
     this.#onChange();
   }
@@ -446,11 +459,12 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return cutoff === undefined || isBeforeCutoff(demand, cutoff);
   }
 
-  #omit({ informer, omitted }: Tracked, key: string): void {
+  #omit({ informer, omitted, demands }: Tracked, key: string): void {
     if (omitted.stateOf(key) === "omitted") return;
     omitted.set(key, "omitted");
-    this.#servicesWithOmittedSlices.delete(namespaceOf(key));
     informer.evict(key);
+    const { readiness, usedAs } = demands.get(key)!;
+    if (readiness !== undefined) this.emit("slices", usedAs);
     this.emit("change", informer.type, key);
   }
 

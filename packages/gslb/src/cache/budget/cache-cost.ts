@@ -11,6 +11,7 @@ import { includedAddresses, servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { peakFactor, type CacheDemand, type ReferenceKey, type ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
+import { sliceReadiness } from "./slice-readiness.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
 const entryBytes = 600;
@@ -36,15 +37,17 @@ const [zero, nine] = [codeOf("0"), codeOf("9")];
 /** Estimates the memory of an object in an informer cache. */
 export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string): CacheDemand {
   const key = objectKey(object.metadata);
+  const serviceKey = kind === "EndpointSlice" ? serviceKeyOf(object as EndpointSlice)?.[0] : undefined;
   const demand = {
     kind,
     key,
     since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
     bytes:
       entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind) + lookupBytes(object),
-    usedAs: (kind === "EndpointSlice" && serviceKeyOf(object as EndpointSlice)?.[0]) || key,
+    usedAs: serviceKey ?? key,
     selectedAs: needsReference(object, kind) ? labelKeys(object, kind) : undefined,
     served: undefined,
+    readiness: serviceKey === undefined ? undefined : sliceReadiness(object as EndpointSlice),
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);

@@ -228,11 +228,9 @@ function unhealthyMessage(plan: HostPlan, minReady: MinReady | undefined): strin
     return `${host} is ${health}: ${failingText(plan)}; check the load balancer, its firewall rules and its routes`;
   if (outage !== undefined) return `${host} is ${health}: ${outage}`;
   if (isBlockedByUnverifiable(plan)) return `${host} is ${health}: ${unverifiableAdvice(unverifiable)}`;
-  const ignored = services.filter(({ isIgnored = false, state }) => isIgnored && state !== "healthy");
-  if (ignored.length > 0) {
-    const part = ignored.some(({ state }) => state === "notFound") ? "" : "an EndpointSlice of ";
-    return `${host} is ${health}: ${part}Service ${truncatedList(ignored.map(objectKey))} is ignored, ${cacheOmissionText} the memory for informer caches; delete or shrink objects there, or ${raiseCacheLimit}`;
-  }
+  const ignored = services.filter(({ isIgnored = false }) => isIgnored);
+  if (ignored.length > 0)
+    return `${host} is ${health}: Service ${truncatedList(ignored.map(objectKey))} is ignored, ${cacheOmissionText} the memory for informer caches; delete or shrink objects there, or ${raiseCacheLimit}`;
   const short = services.find(({ requiredEndpoints }) => requiredEndpoints !== undefined);
   // The counts are left out because they change with every Pod. `explain` shows them.
   if (short !== undefined && minReady !== undefined)

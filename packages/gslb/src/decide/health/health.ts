@@ -8,7 +8,7 @@ export type BackendHealth = "healthy" | "unhealthy" | "notFound";
 export interface BackendState {
   readonly state: BackendHealth;
   readonly readyEndpoints: number;
-  /** Set if the cache budget omits the Service, which is then `notFound`, or some of its EndpointSlices. */
+  /** Set if the Service is `notFound` only because the cache budget omits it, and it has no EndpointSlices. */
   readonly isIgnored?: boolean;
   /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
   readonly unreadyEndpoints?: number;
@@ -91,30 +91,54 @@ function countFamily(slices: readonly EndpointSummary[]): EndpointCounts {
 }
 
 /** Sorts a typed array, which allocates far less than a set of that many numbers. */
-function countDistinct(lists: readonly (readonly number[])[]): number {
-  const all = new Float64Array(lists.reduce((sum, { length }) => sum + length, 0));
+function countDistinct(lists: readonly AddressHashes[]): number {
+  const known = lists.filter((list) => Array.isArray(list));
+  const all = new Float64Array(totalLength(known));
   let filled = 0;
-  for (const list of lists) {
+  for (const list of known) {
     all.set(list, filled);
     filled += list.length;
   }
   all.sort();
-  let count = 0;
+  let count = totalLength(lists) - all.length;
   for (let at = 0; at < all.length; at++) if (at === 0 || all[at] !== all[at - 1]) count += 1;
   return count;
 }
 
-/** The endpoints of a slice, in a form that is small enough to keep. The lists hold hashes of addresses. */
+function totalLength(lists: readonly AddressHashes[]): number {
+  return lists.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Only their number is known for a slice that is not cached. Those addresses count as distinct. */
+type AddressHashes = readonly number[] | { readonly length: number };
+
+/** The endpoints of a slice, in a form that is small enough to keep. */
 export interface EndpointSummary {
   readonly addressType: string | undefined;
-  readonly ready: readonly number[];
-  readonly unready: readonly number[];
+  readonly ready: AddressHashes;
+  readonly unready: AddressHashes;
   readonly terminating: number;
   /** The number of all endpoints. */
   readonly size: number;
 }
 
-export function endpointSummary({ addressType, endpoints }: SliceEndpoints): EndpointSummary {
+export function endpointSummary(slice: SliceEndpoints): EndpointSummary {
+  const { ready, unready, terminating } = endpointAddresses(slice);
+  return {
+    addressType: slice.addressType,
+    ready: ready.map(wideTextHash),
+    unready: unready.map(wideTextHash),
+    terminating,
+    size: slice.endpoints?.length ?? 0,
+  };
+}
+
+/** Divides a slice's addresses by readiness. Endpoints that are terminating and no longer ready are only counted. */
+export function endpointAddresses({ endpoints }: SliceEndpoints): {
+  readonly ready: readonly string[];
+  readonly unready: readonly string[];
+  readonly terminating: number;
+} {
   const ready: string[] = [];
   const unready: string[] = [];
   let terminating = 0;
@@ -124,14 +148,7 @@ export function endpointSummary({ addressType, endpoints }: SliceEndpoints): End
     else if (endpoint.conditions?.terminating === true) terminating += 1;
     else if (address !== undefined) unready.push(address);
   }
-  const size = endpoints?.length ?? 0;
-  return {
-    addressType,
-    ready: ready.map(wideTextHash),
-    unready: unready.map(wideTextHash),
-    terminating,
-    size,
-  };
+  return { ready, unready, terminating };
 }
 
 /** The part of an EndpointSlice that health depends on. */
