@@ -400,6 +400,28 @@ await describeLimits("the operator", () => {
     assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="DNSEndpoint".*\} 1$/m);
   });
 
+  test("the operator starts with the persisted targets of 480,000 hosts", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    const labels = {
+      "app.kubernetes.io/managed-by": "meridian",
+      "app.kubernetes.io/component": "peer-views",
+    };
+    for (let shard = 0; shard < 16; shard++) {
+      const entries = Array.from({ length: 30_000 }, (_, at) => [`${shard}-${at}`, { A: { targets: [] } }]);
+      const views = { zone: "cloud.example.com", geoTag: "us", hosts: Object.fromEntries(entries) };
+      const metadata = { name: `meridian-peer-us-${shard}`, labels };
+      const data = { "views.json": JSON.stringify(views) };
+      await cluster.kubectl(
+        "-n e2e create -f -",
+        JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata, data }),
+      );
+    }
+    await using operator = await cluster.startOperator();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    await untilLogged(operator.container, /discarding a peer's persisted targets/);
+  });
+
   test("a peer's hosts, local hosts and the caches share 128 MiB, also after a restart", async () => {
     const port = await freePort();
     await using _peer = await startLargePrimary("_localtargets.cloud.example.com", port, 2_000);

@@ -153,7 +153,11 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   const addresses = new AddressCache(runtime, { dnsClient, servers, deadlineMs, periodMs, tasks, limit });
 
   // The other clusters.
-  const viewStore = new ConfigMapPeerViewStore(runtime, { client, namespace });
+  const viewStore = new ConfigMapPeerViewStore(runtime, {
+    client,
+    namespace,
+    totalBytes: config.budget?.totalBytes,
+  });
   const viewLimit =
     networkBudgets &&
     new ViewLimit(networkBudgets["peer-addresses"], () => ({

@@ -10,9 +10,14 @@ const key = (host: string): ViewKey => ({ zone: "cloud.example.com", geoTag: "us
 function open(
   simulation: Simulation,
   server: FakeObjects,
+  totalBytes?: number,
 ): { readonly memory: ConfigMapPeerViewStore; readonly stop: () => void } {
   const { runtime } = simulation.node({ name: `n${simulation.steps}-${server.writes}`, addresses: [] });
-  const memory = new ConfigMapPeerViewStore(runtime, { client: server.client, namespace: "k8gb" });
+  const memory = new ConfigMapPeerViewStore(runtime, {
+    client: server.client,
+    namespace: "k8gb",
+    totalBytes,
+  });
   const stopping = new AbortController();
   void memory.run(stopping.signal);
   return { memory, stop: () => stopping.abort() };
@@ -35,6 +40,31 @@ test("entries survive a restart, and unchanged ones are not written again", asyn
   assert.deepEqual(second.memory.get(key("*.app.x")), { targets: ["192.0.2.1"], unreachableSince: 5 });
   assert.equal(second.memory.get(key("other.x")), undefined);
   second.stop();
+});
+
+test("a start loads the views of all hosts that the budget admits, and discards what exceeds it", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const server = new FakeObjects();
+  const hosts = Array.from({ length: 1_000 }, (_, index) => `h${index}.cloud.example.com`);
+  const first = open(simulation, server);
+  for (const host of hosts) {
+    first.memory.set(key(host), { targets: ["192.0.2.1", "192.0.2.2"] });
+    first.memory.set({ ...key(host), family: "AAAA" }, { targets: ["2001:db8::1"] });
+  }
+  await simulation.run({ untilMs: 1_000 });
+  first.stop();
+  const loadedUnder = async (totalBytes: number) => {
+    const { memory, stop } = open(simulation, server, totalBytes);
+    await memory.load(new AbortController().signal);
+    await simulation.run({ untilMs: simulation.nowMs + 1_000 });
+    stop();
+    return hosts.filter((host) => memory.get(key(host)) !== undefined).length;
+  };
+  // The lowest charge per peer is that of a host that only eight discovered peers declare.
+  assert.equal(await loadedUnder((hosts.length * 15 * 1024) / 8), hosts.length);
+  const kept = await loadedUnder(500_000);
+  assert.ok(kept > 200 && kept < 500, `${kept} hosts`);
+  assert.equal(await loadedUnder(Infinity), kept);
 });
 
 test("untracked hosts are removed, and an empty ConfigMap is deleted", async () => {

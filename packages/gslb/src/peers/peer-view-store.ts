@@ -2,10 +2,12 @@ import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
+import { jsonValues } from "../cache/budget/cache-cost.ts";
 import type { PersistedPeerView } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
 import { zoneObjectName } from "../names/zone-names.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
+import { omitUndefined } from "../resources/omit-undefined.ts";
 import { objectOf, parseJson, recordOf, strings, unchecked } from "../resources/stored-json.ts";
 import type { StoredState } from "../snapshot/stored-state.ts";
 import { RetryingWriter } from "../tasks/retrying-writer.ts";
@@ -31,11 +33,24 @@ type ObjectClient = Pick<KubeClient, "get" | "list" | "create" | "update" | "del
 const shards = 16;
 const labels = { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" };
 const contentKey = "views.json";
+/** The views of as many hosts as the total budget admits take less than this share of it. */
+const loadedShare = 1 / 3;
+/** What a JSON value takes in memory, besides its text. */
+const valueBytes = 50;
+
+type FamilyViews = Readonly<Partial<Record<AddressFamily, PersistedPeerView>>>;
+
+interface StoreOptions {
+  readonly client: ObjectClient;
+  readonly namespace: string;
+  /** The total memory budget. Default: no limit. */
+  readonly totalBytes?: number | undefined;
+}
 
 interface Shard {
   readonly zone: string;
   readonly geoTag: string;
-  readonly hosts: Map<string, Map<AddressFamily, PersistedPeerView>>;
+  readonly hosts: Map<string, FamilyViews>;
   /** Whether the last write omitted hosts. */
   isFull?: boolean;
 }
@@ -48,13 +63,12 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #client: ObjectClient;
   readonly #namespace: string;
+  readonly #loadedBytesMax: number;
   readonly #shards = new Map<string, Shard>();
   readonly #writer: RetryingWriter;
 
-  constructor(
-    runtime: Pick<Runtime, "clock" | "log">,
-    options: { readonly client: ObjectClient; readonly namespace: string },
-  ) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: StoreOptions) {
+    this.#loadedBytesMax = loadedShare * (options.totalBytes ?? Infinity);
     this.#runtime = runtime;
     this.#client = options.client;
     this.#namespace = options.namespace;
@@ -81,28 +95,44 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   }
 
   loadFrom(objects: readonly ConfigMap[]): void {
-    for (const map of objects) {
-      const shard = decodeShard(map.data?.[contentKey] ?? "");
-      if (shard === undefined)
-        this.#runtime.log.warn("ignoring invalid persisted peer state", { configMap: map.metadata.name });
-      else this.#shards.set(map.metadata.name ?? "", shard);
+    const { log } = this.#runtime;
+    let freeBytes = this.#loadedBytesMax;
+    for (const { metadata, data } of objects) {
+      const [configMap, text] = [metadata.name ?? "", data?.[contentKey] ?? ""];
+      const shard = decodeShard(text);
+      if (shard === undefined) {
+        log.warn("ignoring invalid persisted peer state", { configMap });
+        continue;
+      }
+      this.#shards.set(configMap, shard);
+      const bytes = text.length + valueBytes * jsonValues(Buffer.from(text));
+      if (bytes <= freeBytes) {
+        freeBytes -= bytes;
+        continue;
+      }
+      log.warn(
+        "discarding a peer's persisted targets, which exceed a third of the memory budget; they return when the peer answers",
+        { configMap },
+      );
+      // Nothing would update or delete targets that are not loaded, and they would be outdated at a later start.
+      shard.hosts.clear();
+      this.#writer.enqueue(configMap);
     }
   }
 
   get(key: ViewKey): PersistedPeerView | undefined {
-    return this.#shards.get(shardName(key))?.hosts.get(key.host)?.get(key.family);
+    return this.#shards.get(shardName(key))?.hosts.get(key.host)?.[key.family];
   }
 
   set(key: ViewKey, entry: PersistedPeerView | undefined): void {
     const name = shardName(key);
-    if (sameEntry(this.#shards.get(name)?.hosts.get(key.host)?.get(key.family), entry)) return;
+    const before = this.#shards.get(name)?.hosts.get(key.host);
+    if (sameEntry(before?.[key.family], entry)) return;
     const shard = this.#shards.get(name) ?? { zone: key.zone, geoTag: key.geoTag, hosts: new Map() };
     this.#shards.set(name, shard);
-    const families = shard.hosts.get(key.host) ?? new Map<AddressFamily, PersistedPeerView>();
-    shard.hosts.set(key.host, families);
-    if (entry === undefined) families.delete(key.family);
-    else families.set(key.family, entry);
-    if (families.size === 0) shard.hosts.delete(key.host);
+    const families = omitUndefined({ ...before, [key.family]: entry });
+    if (Object.keys(families).length === 0) shard.hosts.delete(key.host);
+    else shard.hosts.set(key.host, families);
     this.#writer.enqueue(name);
   }
 
@@ -150,9 +180,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
   }
 
   #encode(name: string, shard: Shard): string {
-    const hosts = [...shard.hosts.keys()]
-      .sort()
-      .map((host) => [host, Object.fromEntries(shard.hosts.get(host)!)] as const);
+    const hosts = [...shard.hosts.keys()].sort().map((host) => [host, shard.hosts.get(host)!] as const);
     const { kept, omitted } = fitEntries(hosts, {
       bytesOf: (entry) => utf8Length(JSON.stringify(entry)),
       bytesMax: entriesBytesMax,
@@ -215,10 +243,5 @@ const shardSchema = v.object({
 
 function decodeShard(text: string): Shard | undefined {
   const shard = parseJson(text, shardSchema);
-  if (shard === undefined) return undefined;
-  const hosts = Object.entries(shard.hosts).map(
-    ([host, families]) =>
-      [host, new Map(Object.entries(families) as [AddressFamily, PersistedPeerView][])] as const,
-  );
-  return { zone: shard.zone, geoTag: shard.geoTag, hosts: new Map(hosts) };
+  return shard && { zone: shard.zone, geoTag: shard.geoTag, hosts: new Map(Object.entries(shard.hosts)) };
 }
