@@ -307,7 +307,7 @@ function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | 
   const parts = [...missing.keys()]
     .sort()
     .map((tag) => `${tag} has no Gslb for ${missing.get(tag)!.join(", ")}`);
-  const message = `${joinMessages(parts)}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
+  const message = `${joinMessages(parts)}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic; if it exists, meridian status there shows why it is not served`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }
 
