@@ -12,7 +12,8 @@ export interface PeriodicProbe extends ProbeRequest {
 
 export interface ProbeListener {
   readonly tenant: string;
-  readonly onResult: (result: ProbeResult) => void;
+  /** `overdue` is repeated while the probe has waited so long for a slot that its last result is out of date. */
+  readonly onResult: (result: ProbeResult | "overdue") => void;
 }
 
 /** The activity of active health checks, for metrics. */
@@ -30,7 +31,7 @@ interface SharedProbe {
   readonly listeners: Set<ProbeListener>;
   /** In monotonic milliseconds. */
   dueMs: number;
-  /** Cancels the timer or the running task. */
+  /** Cancels the timer or the running task. Absent while the probe waits for a slot. */
   cancel: (() => void) | undefined;
 }
 
@@ -41,24 +42,35 @@ const slotMsMin = 50;
  * needs several iterations.
  */
 const startsMax = 2;
+/** Long enough for each observer's report on a late probe to reach the address's cluster. */
+const overdueMs = 60_000;
+const queueCheckMs = 5_000;
+const warningIntervalMs = 300_000;
 const stopped = new Error("the probe has ended");
 
 /** Repeats probes within the concurrency limit. Identical probes run once for all their listeners. */
 export class Prober {
-  readonly #runtime: Pick<Runtime, "clock" | "network" | "random">;
+  readonly #runtime: Pick<Runtime, "clock" | "network" | "random" | "log">;
   readonly #tasks: TaskScope;
+  readonly #concurrency: number;
   readonly #slots: FairSlots<SharedProbe>;
   readonly #probes = new Map<string, SharedProbe>();
   readonly #finished = { responded: 0, failed: 0, discarded: 0 };
+  #cancelQueueCheck: (() => void) | undefined;
+  #warnedAtMs = -Infinity;
 
   constructor(
-    runtime: Pick<Runtime, "clock" | "network" | "random">,
+    runtime: Pick<Runtime, "clock" | "network" | "random" | "log">,
     { concurrency, tasks }: { readonly concurrency: number; readonly tasks: TaskScope },
   ) {
     this.#runtime = runtime;
     this.#tasks = tasks;
+    this.#concurrency = concurrency;
     this.#slots = new FairSlots(concurrency, { jobs: startsMax, clock: runtime.clock });
-    tasks.signal.addEventListener("abort", () => this.#probes.forEach((shared) => this.#stop(shared)));
+    tasks.signal.addEventListener("abort", () => {
+      this.#cancelQueueCheck?.();
+      this.#probes.forEach((shared) => this.#stop(shared));
+    });
   }
 
   get counts(): ProbeCounts {
@@ -99,6 +111,40 @@ export class Prober {
       shared.cancel = undefined;
       const tenants = new Set([...shared.listeners].map(({ tenant }) => tenant));
       this.#slots.request(shared, tenants, (slot) => this.#run(shared, slot));
+      this.#watchQueue();
+    });
+  }
+
+  /** One timer for all waiting probes, because one each would add half to their memory. */
+  #watchQueue(): void {
+    const { clock } = this.#runtime;
+    if (this.#slots.waiting === 0) return;
+    this.#cancelQueueCheck ??= clock.after(queueCheckMs, () => {
+      this.#cancelQueueCheck = undefined;
+      const nowMs = clock.monotonicMs();
+      let longestMs = 0;
+      for (const { periodic, listeners, dueMs, cancel } of this.#probes.values()) {
+        const waitedMs = nowMs - dueMs;
+        if (cancel !== undefined || waitedMs <= periodic.intervalMs) continue;
+        longestMs = Math.max(longestMs, waitedMs);
+        if (waitedMs > overdueMs) for (const { onResult } of listeners) onResult("overdue");
+      }
+      if (longestMs > 0) this.#warnLate(longestMs);
+      this.#watchQueue();
+    });
+  }
+
+  #warnLate(waitedMs: number): void {
+    const { clock, log } = this.#runtime;
+    if (clock.monotonicMs() - this.#warnedAtMs < warningIntervalMs) return;
+    this.#warnedAtMs = clock.monotonicMs();
+    log.warn("health checks run late, so failures and recoveries are noticed late", {
+      probes: this.#probes.size,
+      waiting: this.#slots.waiting,
+      waitedSeconds: Math.round(waitedMs / 1000),
+      concurrency: this.#concurrency,
+      remedy:
+        "raise --health-check-concurrency, add CPU if that is used up, or lengthen the checks' intervals",
     });
   }
 
