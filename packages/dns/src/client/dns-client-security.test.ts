@@ -349,6 +349,49 @@ test("pipelined responses may arrive in any order", async () => {
   );
 });
 
+test("a connection is closed when the server sends more messages than it was asked for", async () => {
+  const { sim, server, ask } = setup();
+  const open: TcpConnection[] = [];
+  const tcp = await serveTcp(
+    server.runtime,
+    (question) => replyTo(question, { answers: [address] }),
+    (connection) => open.push(connection),
+  );
+  const unsolicited = toFrame(composeMessage({ response: true }));
+  for (let count = 0; count <= 16; count++) {
+    assert.equal((await ask({ transport: "tcp" })).state, "answered");
+    assert.deepEqual(tcp, { opened: 1, ended: 0 });
+    await sim.complete(open[0]!.write(unsolicited));
+    await sim.run({ untilMs: sim.nowMs + 500 });
+  }
+  assert.deepEqual(tcp, { opened: 1, ended: 1 });
+  assert.equal((await ask({ transport: "tcp" })).state, "answered");
+});
+
+test("responses to cancelled queries do not close the connection", async () => {
+  const { sim, server, client, ask } = setup();
+  const open: TcpConnection[] = [];
+  const late: Uint8Array[] = [];
+  const tcp = await serveTcp(
+    server.runtime,
+    (question) => {
+      const reply = replyTo(question, { answers: [address] });
+      return question.questions[0]!.name === address.name ? reply : void late.push(toFrame(reply));
+    },
+    (connection) => open.push(connection),
+  );
+  const stop = new AbortController();
+  const query = { name: "slow.p.test", type: "A", servers: [at(2)], deadlineMs: 2_000, signal: stop.signal };
+  for (let count = 0; count < 100; count++) client.query({ ...query, transport: "tcp" }).catch(() => {});
+  await sim.run({ untilMs: sim.nowMs + 500 });
+  await ask({ transport: "tcp" });
+  stop.abort();
+  await ask({ transport: "tcp" });
+  await sim.complete(open[0]!.write(Buffer.concat(late)));
+  assert.equal((await ask({ transport: "tcp" })).state, "answered");
+  assert.deepEqual([late.length, tcp.opened], [100, 1]);
+});
+
 test("the client reconnects after the server closes the connection", async () => {
   const { sim, server, ask } = setup();
   const open: TcpConnection[] = [];

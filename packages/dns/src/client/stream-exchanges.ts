@@ -21,6 +21,7 @@ interface PendingRequest {
 interface Stream {
   readonly connection: TcpConnection;
   readonly pending: Map<number, PendingRequest>;
+  requests: number;
   replies: number;
   stopIdle: (() => void) | undefined;
   closed: boolean;
@@ -41,6 +42,11 @@ const connectMs = 10_000;
 const idleMs = 2_000;
 const streamsMax = 100;
 const pendingMax = 1_000;
+/**
+ * Messages that a connection may receive beyond one per request. Counting those that match no pending request would also
+ * count the responses to cancelled ones.
+ */
+const unsolicitedMax = 16;
 
 /**
  * Sends requests over TCP and TLS. Requests are pipelined on one connection per server, and responses may arrive in any
@@ -113,6 +119,7 @@ export class StreamExchanges implements AsyncDisposable {
     message[1] = id;
     const request = question.seal(message);
     const { replies } = stream;
+    stream.requests++;
     try {
       const reply = await this.#withDeadline<CheckedReply | "broken">(
         question.deadline,
@@ -156,6 +163,7 @@ export class StreamExchanges implements AsyncDisposable {
       const stream: Stream = {
         connection,
         pending: new Map(),
+        requests: 0,
         replies: 0,
         stopIdle: undefined,
         closed: false,
@@ -173,8 +181,7 @@ export class StreamExchanges implements AsyncDisposable {
     try {
       for await (const chunk of stream.connection.received) {
         for (const frame of frames.read(chunk)) {
-          if (typeof frame === "string") return;
-          stream.replies++;
+          if (typeof frame === "string" || ++stream.replies > stream.requests + unsolicitedMax) return;
           deliver(stream, frame);
         }
       }
