@@ -5,7 +5,7 @@ import { type DecodedJson, decodeJson, duplicatesMax, encodeJson, JsonTextError 
 import { parseMediaType } from "./media-type.ts";
 import { decodeProtobufBody } from "./protobuf-body.ts";
 
-const bodyBytesMax = 3 * 1024 * 1024;
+export const bodyBytesMax: number = 3 * 1024 * 1024;
 /** Parsing blocks every other request, and this many tokens take about a second. */
 const yamlTokensMax = 150_000;
 

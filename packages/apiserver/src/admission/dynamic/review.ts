@@ -9,7 +9,7 @@ import {
 import type { AdmissionRequest } from "../../context/admission-plugin.ts";
 import type { ApiContext } from "../../context/api-context.ts";
 import { parseMetadata } from "../../decoding/decode-object.ts";
-import { checkTypes, defaultObject } from "../../decoding/prepare-object.ts";
+import { checkTypes, defaultWithinLimit } from "../../decoding/prepare-object.ts";
 import { withinDepthLimit } from "../../json/patch-depth.ts";
 import { type ApiObject, asJson, asObject, type ServedResource } from "../../resource/definition.ts";
 import type { MatchResources } from "./configuration.ts";
@@ -86,7 +86,7 @@ export class Reviewer {
    * Decodes and defaults a patched `review.object`, and converts it back to the version of the request. Returns `object`
    * itself if the patch changed nothing.
    *
-   * @throws StatusError 400 if the result is malformed or is another object.
+   * @throws StatusError 400 if the result is malformed or is another object, 413 if it is too large to store.
    */
   async adopt(patched: Json, review: Review, object: ApiObject): Promise<ApiObject> {
     if (deepEqual(withinDepthLimit(patched, review.object), review.object)) return object;
@@ -104,7 +104,7 @@ export class Reviewer {
       throw badRequest("a patch must not change apiVersion, kind, metadata.namespace or metadata.name");
     if (result.kind === review.resource.definition.kind) {
       checkTypes(review.resource, result, { old: before });
-      result = defaultObject(review.resource, result);
+      result = defaultWithinLimit(review.resource, result, before);
     }
     return this.#convert(result, { from: review.resource, to: this.request.resource });
   }

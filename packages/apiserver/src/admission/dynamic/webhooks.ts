@@ -9,6 +9,7 @@ import {
   StatusError,
 } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
+import { bodyBytesMax } from "../../http/body.ts";
 import { decodeJson } from "../../json/json-text.ts";
 import { type ApiObject, groupResourceOf } from "../../resource/definition.ts";
 import { responseOf, reviewVersionOf, type WebhookClient } from "../webhook-client.ts";
@@ -118,8 +119,12 @@ function patchOf({ patch, patchType }: JsonObject): readonly Json[] {
   if (!patchType) throw new Error("webhook returned response.patch but not response.patchType");
   if (!patch) throw new Error("webhook returned response.patchType but not response.patch");
   if (patchType !== "JSONPatch") throw new Error("response.patchType must be JSONPatch");
-  const operations =
-    typeof patch === "string" && (decodeJson(Buffer.from(patch, "base64").toString()).value ?? []);
+  const bytes = typeof patch === "string" ? Buffer.from(patch, "base64") : undefined;
+  if (bytes !== undefined && bytes.length > bodyBytesMax)
+    throw new Error(
+      `response.patch exceeds the limit of ${bodyBytesMax} bytes; patch only the fields that change`,
+    );
+  const operations = bytes && (decodeJson(bytes.toString()).value ?? []);
   if (!Array.isArray(operations))
     throw new Error("response.patch must be the Base64 encoding of a JSON array");
   return operations as readonly Json[];
