@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
@@ -28,6 +29,21 @@ describe("NodeDisk", () => {
       assert.deepEqual(await disk.list(""), []);
       await disk.replace("a/b/c", toBytes("deep"));
       assert.deepEqual(await readdir(join(folder, "not/there/yet/a/b")), ["c"]);
+    }));
+
+  it("refuses to read a FIFO, a device or a folder, and never waits for a FIFO", () =>
+    inFolder(async (folder) => {
+      execFileSync("mkfifo", [join(folder, "fifo"), join(folder, "state.unfinished")]);
+      await symlink("/dev/null", join(folder, "device"));
+      await mkdir(join(folder, "folder"));
+      const disk = new NodeDisk(folder);
+      for (const path of ["device", "folder", "fifo"]) {
+        const message = `${join(folder, path)} is not a regular file; remove it or use another path`;
+        await assert.rejects(disk.read(path), { message });
+        await assert.rejects(disk.openReader(path), { message });
+      }
+      await assert.rejects(disk.openLog("fifo"), { code: "ENXIO" });
+      await assert.rejects(disk.replace("state", toBytes("new")), { code: "ENXIO" });
     }));
 
   it("lets many appends share one sync", () =>

@@ -1,15 +1,5 @@
 import { constants } from "node:fs";
-import {
-  type FileHandle,
-  mkdir,
-  open,
-  readFile,
-  readdir,
-  rename,
-  rm,
-  stat,
-  writeFile,
-} from "node:fs/promises";
+import { type FileHandle, mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { checkPath, PathQueue } from "../disk-paths.ts";
@@ -22,6 +12,9 @@ const unfinishedSuffix = ".unfinished";
 const reservedBytes = 64 * 1024;
 /** Makes each write synchronous. Only on Linux does it also flush the drive's cache, as a sync does. */
 const durableFlag = process.platform === "linux" ? constants.O_DSYNC : undefined;
+/** Without `O_NONBLOCK`, which does not affect regular files, opening a FIFO waits for its other end. */
+const readFlags = constants.O_RDONLY | constants.O_NONBLOCK;
+const writeFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK;
 
 /** A folder of the local file system. */
 export class NodeDisk implements Disk {
@@ -33,14 +26,21 @@ export class NodeDisk implements Disk {
   }
 
   async read(path: string): Promise<Uint8Array | undefined> {
-    return this.#inOrder(path, (file) => readFile(file).then(plainBytes, undefinedIfAbsent));
+    return this.#inOrder(path, async (file) => {
+      const { handle } = (await openToRead(file)) ?? {};
+      try {
+        return handle && plainBytes(await handle.readFile());
+      } finally {
+        await handle?.close();
+      }
+    });
   }
 
   async openReader(path: string): Promise<DiskReader | undefined> {
     return this.#inOrder(path, async (file) => {
-      const handle = await open(file).catch(undefinedIfAbsent);
-      if (handle === undefined) return undefined;
-      const { size } = await handle.stat();
+      const opened = await openToRead(file);
+      if (opened === undefined) return undefined;
+      const { handle, size } = opened;
       return {
         sizeBytes: size,
         async read(at, length) {
@@ -67,7 +67,7 @@ export class NodeDisk implements Disk {
     return this.#inOrder(path, async (file) => {
       await makeFolder(dirname(file));
       const unfinished = file + unfinishedSuffix;
-      const handle = await open(unfinished, "w", mode);
+      const handle = await open(unfinished, writeFlags | constants.O_TRUNC, mode);
       try {
         // A file that a crash left behind keeps its old mode.
         if (mode !== undefined) await handle.chmod(mode);
@@ -86,7 +86,7 @@ export class NodeDisk implements Disk {
       await makeFolder(dirname(file));
       const handle = await open(
         file,
-        constants.O_WRONLY | constants.O_CREAT | (durableAppends ? (durableFlag ?? 0) : constants.O_APPEND),
+        writeFlags | (durableAppends ? (durableFlag ?? 0) : constants.O_APPEND),
       );
       await syncFolder(dirname(file));
       const { size } = await handle.stat();
@@ -234,6 +234,20 @@ class NodeDiskLog implements DiskLog {
 
   #checkOpen(): void {
     if (this.#closed) throw new Error(`cannot write to ${this.#path}: the log is closed; reopen it`);
+  }
+}
+
+/** Returns `undefined` if the file does not exist. Refuses FIFOs and devices, which may never end. */
+async function openToRead(file: string): Promise<{ handle: FileHandle; size: number } | undefined> {
+  const handle = await open(file, readFlags).catch(undefinedIfAbsent);
+  if (handle === undefined) return undefined;
+  try {
+    const stats = await handle.stat();
+    if (stats.isFile()) return { handle, size: stats.size };
+    throw new Error(`${file} is not a regular file; remove it or use another path`);
+  } catch (error) {
+    await handle.close();
+    throw error;
   }
 }
 
