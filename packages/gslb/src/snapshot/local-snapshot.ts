@@ -152,10 +152,11 @@ export class LocalSnapshot implements InformerObserver {
     const { disk } = this.#runtime;
     const bytesMax = this.#options.config.budget?.cacheBytes ?? Infinity;
     await using file = await disk.openReader?.(path);
-    const sizeBytes = file?.sizeBytes ?? (await disk.read(path))?.length ?? 0;
-    if (sizeBytes > bytesMax)
+    // A program's own disk need not have `openReader`.
+    const whole = file === undefined ? await disk.read(path) : undefined;
+    if ((file?.sizeBytes ?? whole?.length ?? 0) > bytesMax)
       throw new RangeError(`it exceeds the cache budget of ${mebibytesText(bytesMax)}`);
-    return await disk.read(path);
+    return whole ?? (await file?.read(0, file.sizeBytes));
   }
 
   async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<void> {

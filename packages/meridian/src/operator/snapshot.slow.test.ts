@@ -6,7 +6,7 @@ import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridi
 import { KubeClient } from "@meridian/controller";
 import { drainConfigMap, gslbType } from "@meridian/gslb";
 import { configMapType, endpointSliceType, ingressType, serviceType } from "@meridian/kube";
-import type { HttpHandler } from "@meridian/runtime";
+import type { Disk, HttpHandler } from "@meridian/runtime";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
 import { installCrds } from "../playground/cluster/install-crds.ts";
 import {
@@ -307,6 +307,15 @@ test("a snapshot file that exceeds the cache budget is not read", async () => {
   await eu.restart(smallCaches);
   await pass(10_000);
   assert.match(JSON.stringify(logged), /it cannot be read: it exceeds the cache budget of 1 MiB/);
+});
+
+test("a disk without openReader reads the snapshot once", async (t) => {
+  const { eu, pass, cut } = await startFleet();
+  cut();
+  const read = t.mock.method(Object.getPrototypeOf(eu.node.runtime.disk) as Disk, "read");
+  await eu.restart();
+  await pass(10_000);
+  assert.equal(read.mock.calls.filter((call) => call.arguments[0] === file).length, 1);
 });
 
 /** Makes the Ingress of `app` too large for eu's caches. */
