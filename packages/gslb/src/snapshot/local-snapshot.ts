@@ -161,8 +161,13 @@ export class LocalSnapshot implements InformerObserver {
 
   async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<void> {
     const { clock, log } = this.#runtime;
+    const expected = {
+      owner: this.#owner,
+      maxAgeSeconds,
+      cacheBytes: this.#options.config.budget?.cacheBytes,
+    };
     const snapshot = await this.#readFile(path.slice(1)).then(
-      (bytes) => bytes && decodeSnapshot(bytes, { owner: this.#owner, now: clock.now(), maxAgeSeconds }),
+      (bytes) => bytes && decodeSnapshot(bytes, { ...expected, now: clock.now() }),
       (cause: unknown) => `it cannot be read: ${messageOf(cause)}`,
     );
     if (this.#startup.signal.aborted) return;

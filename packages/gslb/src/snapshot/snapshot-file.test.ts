@@ -42,3 +42,20 @@ for (const [change, result] of [
 ] as const)
   test(`decoding with ${JSON.stringify(change)}`, () =>
     assert.deepEqual(decodeSnapshot(bytes, { ...expected, ...change }), result));
+
+test("pages that expand too much, or not at all, make the snapshot unusable", () => {
+  const decode = (pages: readonly string[]) =>
+    decodeSnapshot(encodeSnapshot({ ...snapshot, caches: { a: pages } }), {
+      ...expected,
+      cacheBytes: 20 << 20,
+    });
+  const copies = (count: number, mebibytes: number): string[] =>
+    Array<string>(count).fill(pagesOf([{ text: "x".repeat(mebibytes << 20) }])[0]!);
+  assert.equal(typeof decode(copies(19, 4)), "object");
+  assert.equal(
+    decode(copies(20, 4)),
+    "its objects exceed 80 MiB; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB",
+  );
+  for (const pages of [copies(1, 16), ["AAAA"]])
+    assert.equal(decode(pages), "a page is damaged or expands to over 16 MiB");
+});

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { deflateSync, inflateSync } from "node:zlib";
 import * as v from "valibot";
+import { mebibytesText } from "../config/budget-config.ts";
 import { objectOf, parseDocument, recordOf, strings, time } from "../resources/stored-json.ts";
 
 /** A JSON array of objects, compressed and in base64. Small pages keep the memory for reading and writing low. */
@@ -21,6 +22,8 @@ export interface SnapshotExpectation {
   readonly owner: SnapshotOwner;
   readonly now: number;
   readonly maxAgeSeconds: number;
+  /** The cache budget. Default: unlimited. */
+  readonly cacheBytes?: number | undefined;
 }
 
 const document = {
@@ -30,6 +33,10 @@ const document = {
 };
 const firstLineBytes = 65;
 const pageBytes = 256 * 1024;
+/** A page ends with a whole object, which API servers limit to a few MiB. */
+const pageBytesMax = 16 * 2 ** 20;
+/** The limit for all pages is well above the cache budget, which does not count every informer. */
+const expanded = { budgets: 4, bytesMin: 64 * 2 ** 20 };
 /** If the clock was set back further than this, the snapshot's age is unknown. */
 const clockStepSecondsMax = 60;
 
@@ -56,7 +63,24 @@ export function decodeSnapshot(bytes: Uint8Array, expected: SnapshotExpectation)
   if (ageSeconds < -clockStepSecondsMax) return "its time is in the future";
   if (ageSeconds > maxAgeSeconds)
     return `it is ${ageSeconds} s old, and MERIDIAN_SNAPSHOT_MAX_AGE_SECONDS is ${maxAgeSeconds}`;
-  return snapshot;
+  return pagesProblem(snapshot, expected) ?? snapshot;
+}
+
+/** Expands every page once, because an informer cannot undo a restore that fails halfway. */
+function pagesProblem(
+  { caches }: Snapshot,
+  { cacheBytes = Infinity }: SnapshotExpectation,
+): string | undefined {
+  const bytesMax = Math.max(expanded.bytesMin, expanded.budgets * cacheBytes);
+  let bytes = 0;
+  try {
+    for (const page of Object.values(caches).flat())
+      if ((bytes += expand(page).length) > bytesMax)
+        return `its objects exceed ${mebibytesText(bytesMax)}; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`;
+    return undefined;
+  } catch {
+    return `a page is damaged or expands to over ${mebibytesText(pageBytesMax)}`;
+  }
 }
 
 /**
@@ -83,8 +107,11 @@ export function* toPages(objects: Iterable<Uint8Array>): Generator<Page> {
 }
 
 export function* fromPages(pages: readonly Page[]): Generator<unknown> {
-  for (const page of pages)
-    yield* JSON.parse(inflateSync(Buffer.from(page, "base64")).toString()) as readonly unknown[];
+  for (const page of pages) yield* JSON.parse(expand(page).toString()) as readonly unknown[];
+}
+
+function expand(page: Page): Buffer {
+  return inflateSync(Buffer.from(page, "base64"), { maxOutputLength: pageBytesMax });
 }
 
 function checksum(text: string | Uint8Array): string {
