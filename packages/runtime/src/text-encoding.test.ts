@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { decodeText, toUtf8 } from "./text-encoding.ts";
 
@@ -27,6 +28,20 @@ describe("text encodings", () => {
 
   it("decodeText turns CRLF into LF", () => {
     assert.equal(decodeText(utf16("a\r\nb\r\n")), "a\nb\n");
+  });
+
+  it("decodeText turns a lone CR into LF, and does not change its input", () => {
+    const bytes = Buffer.from("\ré\r\r\n\n\r");
+    assert.equal(decodeText(bytes), "\né\n\n\n\n");
+    assert.equal(bytes.toString(), "\ré\r\r\n\n\r");
+  });
+
+  it("decodeText reads 2 MB of carriage returns within a 16 MiB heap", () => {
+    const script = `
+      import { decodeText } from ${JSON.stringify(import.meta.resolve("./text-encoding.js"))};
+      for (const unit of ["\\r", "a\\r\\n"]) console.log(decodeText(Buffer.alloc(2_100_000, unit)).length);`;
+    const flags = ["--max-old-space-size=16", "--input-type=module"];
+    assert.equal(String(execFileSync(process.execPath, [...flags, "-e", script])), "2100000\n1400000\n");
   });
 
   it("decodeText reports the line of invalid bytes without quoting it", () => {

@@ -40,9 +40,22 @@ export interface DecodeTextOptions {
  */
 export function decodeText(bytes: Uint8Array, options: DecodeTextOptions = {}): string {
   const utf8 = toUtf8(bytes);
-  const text = options.lossy === true ? new TextDecoder().decode(utf8) : decodeStrictly(utf8, "utf-8");
+  const lines = withLineFeeds(utf8);
+  const text = options.lossy === true ? new TextDecoder().decode(lines) : decodeStrictly(lines, "utf-8");
   if (text === undefined || (options.lossy !== true && text.includes("\0"))) throw locateInvalidBytes(utf8);
-  return text.replace(/\r\n?/g, "\n");
+  return text;
+}
+
+/** Turns CRLF and CR into LF. Replacing them in the text would take tens of bytes for each. */
+function withLineFeeds(utf8: Uint8Array): Uint8Array {
+  if (!utf8.includes(0x0d)) return utf8;
+  const result = new Uint8Array(utf8.length);
+  let length = 0;
+  for (let at = 0; at < utf8.length; at++) {
+    if (utf8[at] !== 0x0d) result[length++] = utf8[at]!;
+    else if (utf8[at + 1] !== 0x0a) result[length++] = 0x0a;
+  }
+  return result.subarray(0, length);
 }
 
 /** Without a byte order mark, an ASCII first character shows the byte order, as in YAML 1.2 section 5.2. */
