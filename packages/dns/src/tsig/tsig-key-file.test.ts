@@ -46,6 +46,13 @@ test("a 1 MB key file is rejected within a 16 MiB heap", () => {
   assert.equal(String(output), 'line 1: expected "key"\n'.repeat(3));
 });
 
+test("an error does not repeat a long algorithm", () => {
+  for (const algorithm of ["x".repeat(1e6), `hmac-sha256-${"1".repeat(1e6)}`])
+    assert.throws(() => parseTsigKeyFile(`key ci { algorithm ${algorithm}; secret "${secret}"; };`), {
+      message: /^line 1: the algorithm of key ci is not supported; .{0,99}$/,
+    });
+});
+
 for (const [text, message] of [
   [`hmac-sha256:ci:${secret}`, /^line 1: expected "key"/],
   [`/* a\nb */ key ci {\n"${secret}"; };`, /^line 3: expected "algorithm" or "secret"/],
@@ -53,6 +60,7 @@ for (const [text, message] of [
   [`\nkey ci { algorithm "${secret}"; secret hmac-sha256; };`, /^line 2: the algorithm of key ci/],
   [`key "${secret}" { algorithm hmac-sha256; };`, /^line 1: the key has no secret/],
   [`key "${secret.repeat(3)}" { algorithm hmac-sha256; secret "${secret}"; };`, /not a valid domain name/],
+  [`key ci { algorithm hmac-sha256; secret "${`${secret} `.repeat(3_000)}"; };`, /exceeds 65536 characters/],
 ] as const)
   test(`a key file error has no secret: ${message.source}`, () => {
     assert.throws(() => parseTsigKeyFile(text), { code: "BadKey", message });

@@ -33,6 +33,8 @@ const macOctetsByAlgorithm: Readonly<Record<TsigAlgorithm, number>> = {
 const algorithms = Object.keys(macOctetsByAlgorithm) as TsigAlgorithm[];
 /** Shorter secrets can be guessed. */
 const secretOctetsMin = 8;
+/** Removing the whitespace from a secret takes up to 30 times its size. */
+const secretCharactersMax = 65_536;
 
 /**
  * Parses and validates a TSIG key.
@@ -48,6 +50,12 @@ export function parseTsigKey({ name, algorithm, secret }: TsigKeyText): TsigKey 
     throw new DnsError("BadKey", "the TSIG key name is not a valid domain name");
   }
   const known = readAlgorithm(algorithm.trim(), folded);
+  if (secret.length > secretCharactersMax) {
+    throw new DnsError(
+      "BadKey",
+      `the secret of key ${folded} exceeds ${secretCharactersMax} characters; generate a key with tsig-keygen`,
+    );
+  }
   const octets = readBase64(secret);
   if (octets === undefined) {
     throw new DnsError("BadKey", `the secret of key ${folded} is not valid base64`);
@@ -67,7 +75,7 @@ export function macOctets(algorithm: TsigAlgorithm): number {
 }
 
 function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "macOctetsMin"> {
-  const [, base = "", bits] = /^(.*?)(?:-(\d+))?\.?$/.exec(text.toLowerCase()) ?? [];
+  const [, base = "", bits] = /^(.*?)(?:-(\d{1,9}))?\.?$/.exec(text.toLowerCase()) ?? [];
   const algorithm = algorithms.find((known) => known === base);
   if (algorithm === undefined) {
     // Quote the text only if it looks like an algorithm name. It may be a secret in the wrong field.
