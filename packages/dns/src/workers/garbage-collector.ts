@@ -1,6 +1,5 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { SharedAuthority } from "../server/shared-authority.ts";
 
 /**
  * Frees discarded zones. V8 does not count shared memory, so a thread with little other garbage would keep any number of
@@ -8,20 +7,11 @@ import type { SharedAuthority } from "../server/shared-authority.ts";
  */
 export class GarbageCollector {
   readonly #releasedBytesMax: number;
-  #zones: SharedAuthority["zones"] = [];
   #releasedBytes = 0;
   #collect: (() => void) | undefined;
 
   constructor(releasedBytesMax: number = 4 * 2 ** 20) {
     this.#releasedBytesMax = releasedBytesMax;
-  }
-
-  /** Releases the zones of the previous call that are no longer served. */
-  setZones(zones: SharedAuthority["zones"]): void {
-    const kept = new Set(zones.map(({ generation }) => generation));
-    for (const { generation, memory } of this.#zones)
-      if (!kept.has(generation)) this.release(memory.byteLength);
-    this.#zones = zones;
   }
 
   release(bytes: number): void {

@@ -20,7 +20,7 @@ test("a change has only the new and replaced zones, and a worker arrives at the 
     { a: 4, c: 3, b: 5 },
   ].map(sharing);
   const sent = new SentZones(states[0]!);
-  const changes = states.slice(1).map((state) => sent.update(state).change);
+  const changes = states.slice(1).map((state) => sent.update(state));
   assert.deepEqual(
     changes.map(({ shared, removedOrigins }) => [shared.zones.map(({ origin }) => origin), removedOrigins]),
     [
@@ -42,9 +42,9 @@ test("a change of one zone leaves the others, and releases the memory of its pre
     sent.update(sharing({ a: 3 })),
   ];
   assert.deepEqual(
-    updates.map(({ change, releasedBytes }) => [
-      change.shared.zones.length,
-      change.removedOrigins,
+    updates.map(({ shared, removedOrigins, releasedBytes }) => [
+      shared.zones.length,
+      removedOrigins,
       releasedBytes,
     ]),
     [

@@ -5,6 +5,8 @@ export interface ShareChange {
   /** The shared state, with only new or replaced zones. */
   readonly shared: SharedAuthority;
   readonly removedOrigins: readonly string[];
+  /** The memory of the zones that it replaces or removes. */
+  readonly releasedBytes: number;
 }
 
 /** The zones that the workers have been sent. */
@@ -15,11 +17,8 @@ export class SentZones {
     this.#zones = new Map(zones.map((zone) => [zone.origin, zone]));
   }
 
-  /**
-   * @param only the one origin that `shared` covers, if it does not cover all
-   * @returns what to send, and the memory of the zones that it replaces or removes
-   */
-  update(shared: SharedAuthority, only?: string): { change: ShareChange; releasedBytes: number } {
+  /** @param only the one origin that `shared` covers, if it does not cover all */
+  update(shared: SharedAuthority, only?: string): ShareChange {
     const removed = new Set(only === undefined ? this.#zones.keys() : [only]);
     for (const { origin } of shared.zones) removed.delete(origin);
     const zones = shared.zones.filter(
@@ -30,7 +29,7 @@ export class SentZones {
       releasedBytes += this.#zones.get(origin)?.memory.byteLength ?? 0;
     for (const origin of removed) this.#zones.delete(origin);
     for (const zone of zones) this.#zones.set(zone.origin, zone);
-    return { change: { shared: { ...shared, zones }, removedOrigins: [...removed] }, releasedBytes };
+    return { shared: { ...shared, zones }, removedOrigins: [...removed], releasedBytes };
   }
 }
 

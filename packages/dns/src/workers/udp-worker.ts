@@ -49,7 +49,6 @@ const core = new AnswerCore(start.shared, { random: runtime.random, clock, slot:
 const pages = new ZoneHugePages();
 pages.add(start.shared);
 const collector = new GarbageCollector();
-collector.setZones(start.shared.zones);
 const share = new FollowedShare(start.shared);
 // `workerData` lives as long as the thread, and would keep the first version of every zone.
 Reflect.deleteProperty(start, "shared");
@@ -130,6 +129,7 @@ function readMessages(): void {
     switch (message.kind) {
       case "share":
         share.apply(message.change);
+        collector.release(message.change.releasedBytes);
         break;
       case "sign":
         sign(message.signing);
@@ -145,7 +145,6 @@ function updateZones(): void {
   if (shared === undefined) return;
   core.update(shared);
   pages.add(shared);
-  collector.setZones(shared.zones);
 }
 
 function sign(signing: ZoneSigning): void {

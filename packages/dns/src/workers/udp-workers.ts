@@ -83,9 +83,9 @@ export class UdpWorkers {
     const before = authority.onShareChanged;
     authority.onShareChanged = (origin) => {
       before?.(origin);
-      const { change, releasedBytes } = sent.update(authority.share(origin), origin);
+      const change = sent.update(authority.share(origin), origin);
       this.#post({ kind: "share", change });
-      collector.release(releasedBytes);
+      collector.release(change.releasedBytes);
       // The caller may still refer to a replaced zone.
       runtime.clock.after(0, () => collector.collectIfDue());
     };
