@@ -1,100 +1,29 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { silentLogger, type Clock, type Endpoint, type TcpConnection } from "@meridian/runtime";
-import { Simulation, type SimNode } from "@meridian/runtime/sim";
+import type { Clock, TcpConnection } from "@meridian/runtime";
+import { Simulation } from "@meridian/runtime/sim";
 import { DnsClient } from "../client/dns-client.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { composeMessage, parseMessage, type Message, type MessageRecord } from "../message/message.ts";
 import { Authority } from "../server/authority.ts";
-import { createRequestPipeline } from "../server/request-pipeline.ts";
-import { serveDns } from "../server/serve-dns.ts";
-import { parseTsigKey } from "../tsig/tsig-key.ts";
-import { TsigKeyring } from "../tsig/tsig-keyring.ts";
+import {
+  at,
+  key,
+  largeName,
+  lines,
+  longKey,
+  makeZone,
+  memoryOf,
+  primaryNode,
+  put,
+  serveZone,
+  setup,
+} from "../testdata/secondary-fixture.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { ZoneDelta } from "../zone/wire-record.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
-import type { Zone } from "../zone/zone.ts";
-import { SecondaryZone, type SecondaryZoneOptions } from "./secondary-zone.ts";
-import type { Primary } from "./transfer-exchange.ts";
-import { TransferMemory } from "./transfer-memory.ts";
-import { TransferPolicy } from "./transfer-policy.ts";
-import { TransferServer } from "./transfer-server.ts";
+import { SecondaryZone } from "./secondary-zone.ts";
 import { ZoneTransferClient } from "./zone-transfer-client.ts";
-
-const key = parseTsigKey({ name: "k", algorithm: "hmac-sha256", secret: "c2VjcmV0LXNlY3JldC1zZWNyZXQ=" });
-const longKey = parseTsigKey({
-  name: "k512",
-  algorithm: "hmac-sha512",
-  secret: "c2VjcmV0LXNlY3JldC1zZWNyZXQ=",
-});
-const at = (octet: number): Endpoint => ({ address: `10.0.0.${octet}`, port: 53 });
-
-function makeZone(serial = 10): Zone {
-  const { zone } = parseZoneFile(`$ORIGIN p.test.
-$TTL 60
-@ SOA ns host ${serial} 60 10 300 30
-@ NS ns
-ns A 192.0.2.53
-www A 192.0.2.1
-`);
-  return zone!;
-}
-
-const put = (zone: Zone, name: string, data: readonly string[]): void =>
-  void zone.replace(new Map([[name, [{ name, type: "A", ttl: 60, data }]]]));
-
-/** A node that serves a zone and its transfers. */
-async function primaryNode(sim: Simulation, octet: number, zone: Zone): Promise<SimNode> {
-  const node = sim.node({ name: `primary${octet}`, addresses: [at(octet).address] });
-  await serveZone(node, octet, zone);
-  return node;
-}
-
-async function serveZone(node: SimNode, octet: number, zone: Zone): Promise<void> {
-  const { runtime } = node;
-  const authority = new Authority(runtime);
-  authority.setZone(zone);
-  const policy = new TransferPolicy([{ zone: ".", allow: [{ clients: "10.0.0.0/8" }] }]);
-  authority.requests = createRequestPipeline({
-    clock: runtime.clock,
-    log: silentLogger,
-    keyring: new TsigKeyring([key, longKey]),
-    authority,
-    transfer: new TransferServer({ clock: runtime.clock, zones: authority, policy }).answer,
-  });
-  await serveDns(runtime, { authority, listen: [at(octet)] });
-}
-
-interface Fixture {
-  readonly sim: Simulation;
-  readonly node: SimNode;
-  readonly open: (
-    primaries: readonly Primary[],
-    more?: Partial<SecondaryZoneOptions>,
-  ) => Promise<SecondaryZone>;
-}
-
-function setup(seed = 1): Fixture {
-  const sim = new Simulation({ seed });
-  const node = sim.node({ name: "secondary", addresses: ["10.0.0.1"] });
-  return {
-    sim,
-    node,
-    open: (primaries, more = {}) => {
-      const { runtime } = node;
-      const client = new DnsClient(runtime);
-      const transfers = new ZoneTransferClient(runtime, { idleMs: 5_000, totalMs: 20_000, recordsMax: 500 });
-      return sim.complete(
-        SecondaryZone.open(runtime, { origin: "p.test", primaries, client, transfers, ...more }),
-      );
-    },
-  };
-}
-
-const lines = (zone: Zone): string[] =>
-  [...zone.recordSets()].flatMap(({ name, ttl, type, data }) =>
-    data.map((text) => `${name} ${ttl} ${type} ${text}`),
-  );
 
 test("a zone is transferred and then refreshed at the SOA interval, with jitter", async () => {
   for (const seed of [1, 2, 3]) {
@@ -477,126 +406,6 @@ test("setting the clock back does not extend the life of a saved copy beyond one
   assert.equal(second.state.at, "expired");
 });
 
-const memoryOf = (mebibytes: number): TransferMemory =>
-  new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
-const largeName = (index: number): string => `h${index}.p.test`;
-/** Adds a record that takes about 16 KiB in a zone, by default. */
-function putLarge(zone: Zone, index: number, strings = 60): void {
-  const name = largeName(index);
-  zone.replace(
-    new Map([[name, [{ name, type: "TXT", ttl: 60, data: [`"${"x".repeat(250)}" `.repeat(strings)] }]]]),
-  );
-}
-
-test("a zone over the memory limit is refused with backoff, and accepted once it fits", async () => {
-  const { sim, node, open } = setup();
-  const zone = makeZone();
-  await primaryNode(sim, 2, zone);
-  const memory = memoryOf(1);
-  const transfers = new ZoneTransferClient(node.runtime);
-  const secondary = await open([at(2)], { memory, transfers });
-  await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
-  const good = lines(secondary.zone);
-  for (let index = 0; index < 100; index++) putLarge(zone, index);
-  for (let second = 0; second < 60; second++) {
-    secondary.takeNotify({ from: at(2) });
-    await sim.run({ untilMs: sim.nowMs + 1_000 });
-  }
-  assert.ok(transfers.counters.failed <= 5, `${transfers.counters.failed} downloads`);
-  assert.match(secondary.state.problem!, /needs more than the 0\.9 MiB available to it.*; raise it$/);
-  assert.deepEqual([secondary.isOversized, secondary.zone.ready, lines(secondary.zone)], [true, true, good]);
-
-  for (let index = 1; index < 100; index++) zone.replace(new Map([[largeName(index), []]]));
-  await sim.run({ until: () => !secondary.isOversized, untilMs: sim.nowMs + 300_000 });
-  assert.deepEqual(lines(secondary.zone), lines(zone));
-  await sim.complete(secondary[Symbol.asyncDispose]());
-  assert.equal(memory.usedBytes, 0);
-});
-
-test("small IXFRs cannot grow a zone past the memory limit", async () => {
-  const { sim, open } = setup();
-  const zone = makeZone();
-  await primaryNode(sim, 2, zone);
-  const memory = memoryOf(1);
-  const secondary = await open([at(2)], { memory });
-  for (let index = 0; index < 100; index++) {
-    putLarge(zone, index);
-    secondary.takeNotify({ from: at(2) });
-    await sim.run({ untilMs: sim.nowMs + 1_100 });
-  }
-  assert.ok(secondary.state.transfers > 30 && secondary.isOversized);
-  assert.ok(memory.usedBytes < memory.limitBytes);
-});
-
-test("memory that IXFRs have freed is reclaimed before it causes a refusal", async () => {
-  const { sim, node, open } = setup();
-  const zone = makeZone();
-  await primaryNode(sim, 2, zone);
-  const secondary = await open([at(2)], {
-    memory: memoryOf(24),
-    transfers: new ZoneTransferClient(node.runtime),
-  });
-  // Each round frees 150 blocks of a size that no later round needs. Together they take over 24 MiB.
-  for (let strings = 20; strings < 240; strings = Math.ceil(strings * 1.2))
-    for (let index = 0; index < 150; index++) {
-      putLarge(zone, index, strings);
-      if (index % 5 < 4) continue;
-      secondary.refresh();
-      await sim.run({ untilMs: sim.nowMs + 1_000 });
-      assert.deepEqual([secondary.state.problem, secondary.zone.serial], [undefined, zone.serial]);
-    }
-  assert.deepEqual(lines(secondary.zone), lines(zone));
-});
-
-test("a refusal names the memory of the served version, and how to release it", async () => {
-  const { sim, open } = setup();
-  const zone = makeZone();
-  for (let index = 0; index < 200; index++) putLarge(zone, index);
-  await primaryNode(sim, 2, zone);
-  const secondary = await open([at(2)], { memory: memoryOf(6) });
-  await sim.run({ untilMs: 5_000 });
-  for (let index = 0; index < 200; index++) {
-    putLarge(zone, index, index < 32 ? 1 : 61);
-    if (index >= 32) continue;
-    secondary.refresh();
-    await sim.run({ untilMs: sim.nowMs + 1_000 });
-  }
-  await sim.run({ until: () => secondary.isOversized, untilMs: sim.nowMs + 70_000 });
-  assert.match(
-    secondary.state.problem!,
-    /served version, which takes 3\.\d MiB, including 0\.5 MiB freed.*restart/,
-  );
-});
-
-for (const restarts of [false, true])
-  test(`an expired zone that fits only once is transferred again${restarts ? " after a restart" : ""}`, async () => {
-    const { sim, node, open } = setup();
-    const [zone, sameZone] = [makeZone(), makeZone()];
-    for (const each of [zone, sameZone]) for (let index = 0; index < 200; index++) putLarge(each, index);
-    const primary = await primaryNode(sim, 2, zone);
-    // Saving needs more room than serving.
-    let mebibytes = 16;
-    const start = () => {
-      const memory = new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
-      return open([at(2)], { memory, copyFolder: "zones" });
-    };
-    let secondary = await start();
-    await sim.run({ untilMs: 5_000 });
-    primary.crash();
-    await sim.run({ untilMs: 400_000 });
-    if (restarts) {
-      node.restart();
-      secondary = await start();
-    }
-    assert.deepEqual([secondary.state.at, secondary.state.serial], ["expired", zone.serial]);
-    mebibytes = 6;
-    primary.restart();
-    await sim.complete(serveZone(primary, 2, sameZone));
-    await sim.run({ untilMs: sim.nowMs + 30_000 });
-    assert.deepEqual([secondary.state.problem, secondary.zone.ready], [undefined, true]);
-    assert.deepEqual(lines(secondary.zone), lines(zone));
-  });
-
 test("the empty zone that remains after expiry is neither saved nor the base of a delta", async () => {
   const { sim, node, open } = setup();
   const zone = makeZone();
@@ -623,16 +432,6 @@ test("the empty zone that remains after expiry is neither saved nor the base of 
     deltas.map(({ isAnew }) => isAnew),
     [true, true],
   );
-});
-
-test("zones share the memory limit, and each leaves some of it to the others", () => {
-  const memory = memoryOf(8);
-  const [first, second] = [memory.open(() => 0), memory.open(() => 0)];
-  first.hold(7 * 2 ** 20);
-  second.hold(2 ** 19);
-  assert.throws(() => second.hold(2 ** 20), { code: "TooLarge" });
-  first.release();
-  second.hold(2 ** 20);
 });
 
 for (const [primaryState, kind] of [

@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import {
+  at,
+  largeName,
+  lines,
+  makeZone,
+  memoryOf,
+  primaryNode,
+  serveZone,
+  setup,
+} from "../testdata/secondary-fixture.ts";
+import type { Zone } from "../zone/zone.ts";
+import { TransferMemory } from "./transfer-memory.ts";
+import { ZoneTransferClient } from "./zone-transfer-client.ts";
+
+/** Adds a record that takes about 16 KiB in a zone, by default. */
+function putLarge(zone: Zone, index: number, strings = 60): void {
+  const name = largeName(index);
+  zone.replace(
+    new Map([[name, [{ name, type: "TXT", ttl: 60, data: [`"${"x".repeat(250)}" `.repeat(strings)] }]]]),
+  );
+}
+
+test("a zone over the memory limit is refused with backoff, and accepted once it fits", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const memory = memoryOf(1);
+  const transfers = new ZoneTransferClient(node.runtime);
+  const secondary = await open([at(2)], { memory, transfers });
+  await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
+  const good = lines(secondary.zone);
+  for (let index = 0; index < 100; index++) putLarge(zone, index);
+  for (let second = 0; second < 60; second++) {
+    secondary.takeNotify({ from: at(2) });
+    await sim.run({ untilMs: sim.nowMs + 1_000 });
+  }
+  assert.ok(transfers.counters.failed <= 5, `${transfers.counters.failed} downloads`);
+  assert.match(secondary.state.problem!, /needs more than the 0\.9 MiB available to it.*; raise it$/);
+  assert.deepEqual([secondary.isOversized, secondary.zone.ready, lines(secondary.zone)], [true, true, good]);
+
+  for (let index = 1; index < 100; index++) zone.replace(new Map([[largeName(index), []]]));
+  await sim.run({ until: () => !secondary.isOversized, untilMs: sim.nowMs + 300_000 });
+  assert.deepEqual(lines(secondary.zone), lines(zone));
+  await sim.complete(secondary[Symbol.asyncDispose]());
+  assert.equal(memory.usedBytes, 0);
+});
+
+test("small IXFRs cannot grow a zone past the memory limit", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const memory = memoryOf(1);
+  const secondary = await open([at(2)], { memory });
+  for (let index = 0; index < 100; index++) {
+    putLarge(zone, index);
+    secondary.takeNotify({ from: at(2) });
+    await sim.run({ untilMs: sim.nowMs + 1_100 });
+  }
+  assert.ok(secondary.state.transfers > 30 && secondary.isOversized);
+  assert.ok(memory.usedBytes < memory.limitBytes);
+});
+
+test("memory that IXFRs have freed is reclaimed before it causes a refusal", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  const secondary = await open([at(2)], {
+    memory: memoryOf(24),
+    transfers: new ZoneTransferClient(node.runtime),
+  });
+  // Each round frees 150 blocks of a size that no later round needs. Together they take over 24 MiB.
+  for (let strings = 20; strings < 240; strings = Math.ceil(strings * 1.2))
+    for (let index = 0; index < 150; index++) {
+      putLarge(zone, index, strings);
+      if (index % 5 < 4) continue;
+      secondary.refresh();
+      await sim.run({ untilMs: sim.nowMs + 1_000 });
+      assert.deepEqual([secondary.state.problem, secondary.zone.serial], [undefined, zone.serial]);
+    }
+  assert.deepEqual(lines(secondary.zone), lines(zone));
+});
+
+test("a refusal names the memory of the served version, and how to release it", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  await primaryNode(sim, 2, zone);
+  const secondary = await open([at(2)], { memory: memoryOf(6) });
+  await sim.run({ untilMs: 5_000 });
+  for (let index = 0; index < 200; index++) {
+    putLarge(zone, index, index < 32 ? 1 : 61);
+    if (index >= 32) continue;
+    secondary.refresh();
+    await sim.run({ untilMs: sim.nowMs + 1_000 });
+  }
+  await sim.run({ until: () => secondary.isOversized, untilMs: sim.nowMs + 70_000 });
+  assert.match(
+    secondary.state.problem!,
+    /served version, which takes 3\.\d MiB, including 0\.5 MiB freed.*restart/,
+  );
+});
+
+for (const restarts of [false, true])
+  test(`an expired zone that fits only once is transferred again${restarts ? " after a restart" : ""}`, async () => {
+    const { sim, node, open } = setup();
+    const [zone, sameZone] = [makeZone(), makeZone()];
+    for (const each of [zone, sameZone]) for (let index = 0; index < 200; index++) putLarge(each, index);
+    const primary = await primaryNode(sim, 2, zone);
+    // Saving needs more room than serving.
+    let mebibytes = 16;
+    const start = () => {
+      const memory = new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
+      return open([at(2)], { memory, copyFolder: "zones" });
+    };
+    let secondary = await start();
+    await sim.run({ untilMs: 5_000 });
+    primary.crash();
+    await sim.run({ untilMs: 400_000 });
+    if (restarts) {
+      node.restart();
+      secondary = await start();
+    }
+    assert.deepEqual([secondary.state.at, secondary.state.serial], ["expired", zone.serial]);
+    mebibytes = 6;
+    primary.restart();
+    await sim.complete(serveZone(primary, 2, sameZone));
+    await sim.run({ untilMs: sim.nowMs + 30_000 });
+    assert.deepEqual([secondary.state.problem, secondary.zone.ready], [undefined, true]);
+    assert.deepEqual(lines(secondary.zone), lines(zone));
+  });
+
+test("zones share the memory limit, and each leaves some of it to the others", () => {
+  const memory = memoryOf(8);
+  const [first, second] = [memory.open(() => 0), memory.open(() => 0)];
+  first.hold(7 * 2 ** 20);
+  second.hold(2 ** 19);
+  assert.throws(() => second.hold(2 ** 20), { code: "TooLarge" });
+  first.release();
+  second.hold(2 ** 20);
+});
