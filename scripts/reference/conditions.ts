@@ -583,7 +583,7 @@ const zoneConditions: readonly Condition[] = [
         "TooManyPeers",
         "False",
         "The delegation names too many clusters, and is not updated.",
-        "Remove unused name servers from the parent zone.",
+        "Remove unused name servers from the parent zone, or raise the memory limit if the message says so.",
       ],
       [
         "ProviderFailed",

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
+import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { openZoneHarness } from "../testdata/zone-harness.ts";
-import { zoneDelegation } from "../testdata/zone-samples.ts";
+import { conditionOf, zoneDelegation } from "../testdata/zone-samples.ts";
 
 const memoryBytes = 80 * 2 ** 20;
 const zonesMax = 42;
@@ -82,4 +83,61 @@ test("a zone that this replica has refused is served once another replica has st
   controller.controller.enqueue("z42");
   await settle();
   assert.deepEqual(unserved(), []);
+});
+
+/** A dynamic fleet whose parent zone delegates the first `zoneCount` zones to the same peers. */
+function dynamicFleet(zoneCount: number) {
+  const answers: ZoneAnswers = new Map([["x NS", ["ns.x."]]]);
+  const setPeers = (count: number): void => {
+    for (let zone = 0; zone < zoneCount; zone++) {
+      const names = Array.from({ length: 50 }, (_, peer) => `gslb-ns-c${peer}-z${zone}.x`);
+      answers.set(
+        `z${zone}.x NS`,
+        names.slice(0, count).map((name) => `${name}.`),
+      );
+      for (const [peer, name] of names.entries())
+        if (peer < count) answers.set(`${name} A`, ["198.51.100.7"]);
+        else answers.delete(`${name} A`);
+    }
+  };
+  return { setPeers, options: { settings: { MERIDIAN_GEO_TAGS: "dynamic" }, answer: answersFrom(answers) } };
+}
+
+test("a new zone counts with the discovered peers of the others, and is served once enough have left", async () => {
+  const { setPeers, options } = dynamicFleet(8);
+  setPeers(12);
+  const zones = numbered(8);
+  const { objects, unserved, change, settle } = await start(zones.slice(0, 7), options);
+  objects.set("z7", zones[7]!);
+  change("z7", (zone) => zone);
+  await settle();
+  assert.deepEqual(unserved(), ["z7"]);
+  assert.match(conditionOf(objects.get("z7"), "Accepted"), /room for 7 zones; .* by 2208 KiB/);
+  assert.deepEqual((await start([...objects.values()], options)).unserved(), ["z7"]);
+  setPeers(10);
+  for (const { metadata } of zones.slice(0, 7)) change(metadata.name!, (zone) => zone);
+  await settle(60_000);
+  assert.deepEqual(unserved(), []);
+});
+
+test("served zones share the memory for peers equally, and keep their known peers beyond it", async () => {
+  const { setPeers, options } = dynamicFleet(8);
+  setPeers(1);
+  const { controller, members, objects, settle } = await start(numbered(8), options);
+  for (const [delegated, known] of [
+    [16, 16],
+    [17, 16],
+  ] as const) {
+    setPeers(delegated);
+    controller.enqueueAll();
+    await settle(60_000);
+    assert.deepEqual(
+      new Set([...objects.keys()].map((name) => members.of(`${name}.x`).length)),
+      new Set([known]),
+    );
+  }
+  assert.match(
+    conditionOf(objects.get("z0"), "Programmed"),
+    /^False TooManyPeers: .* 17 peers, and the limit is 16; .* raise the operator's memory limit/,
+  );
 });

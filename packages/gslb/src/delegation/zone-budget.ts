@@ -8,13 +8,26 @@ import { isDelegationOf } from "./configured-zones.ts";
 import { delegatedPairs } from "./delegated-zones-annotation.ts";
 
 /** The peak memory of a zone without hosts. Publishing it to peers doubles that, and each peer adds its session. */
-const zoneBytes = { alone: 384 * 1024, withPeers: 768 * 1024, perPeer: 32 * 1024 };
+const zoneBytes = { alone: 384 * 1024, withPeers: 672 * 1024, perPeer: 128 * 1024 };
+
+/** How many peers each served zone may have, because a zone is not refused when it gains peers. */
+export function peersPerZoneMax(memoryBytes: number | undefined, zoneCount: number): number {
+  return Math.floor(usableBytesOf(memoryBytes ?? Infinity) / zoneBytes.perPeer / zoneCount);
+}
 
 /** A ZoneDelegation. An invalid one takes room too, because its earlier zone may still be served. */
 interface Candidate {
   readonly name: string;
   readonly since: string;
   readonly isKept: boolean;
+  /** The peers in its status. */
+  readonly peerCount: number;
+}
+
+/** What each zone is charged, and how many fit. */
+interface Room {
+  readonly bytesPerZone: number;
+  readonly zonesMax: number;
 }
 
 type Candidates = Pick<ReadonlyMap<string, Candidate>, "size" | "get" | "values">;
@@ -33,43 +46,47 @@ export interface ZoneBudgetOptions {
  */
 export class ZoneBudget {
   readonly #log: Logger;
-  readonly #bytesPerZone: number;
+  readonly #peerCountMin: number;
   readonly #limitBytes: number;
   readonly #candidates: Candidates;
   readonly #refused = new Set<string>();
+  #zonesMaxAtRefusal = Infinity;
 
   constructor(log: Logger, { limits, configured, zones }: ZoneBudgetOptions) {
     const { memoryBytes = Infinity, peerCount } = limits;
     this.#log = log;
-    this.#bytesPerZone =
-      peerCount === 0 ? zoneBytes.alone : zoneBytes.withPeers + zoneBytes.perPeer * peerCount;
+    this.#peerCountMin = peerCount;
     this.#limitBytes = usableBytesOf(memoryBytes);
     this.#candidates = zones.addSummaries("zone budget", (zone) => ({
       name: zone.metadata.name ?? "",
       since: zone.metadata.creationTimestamp ?? "",
       isKept: wasServed(zone) || configured.some((each) => isDelegationOf(zone, each)),
+      peerCount: storedPeerCount(zone),
     }));
   }
 
   get reading(): BudgetReading {
+    const room = this.#room();
     const refused = Array.from(this.#refused, (name) => ({
       kind: "ZoneDelegation",
       namespace: "",
       name,
       limit: "zones",
-      message: this.#describe(name),
+      message: describe(name, room),
     }));
-    const usedBytes = Math.max(0, this.#candidates.size - refused.length) * this.#bytesPerZone;
+    const usedBytes = Math.max(0, this.#candidates.size - refused.length) * room.bytesPerZone;
     return { limitBytes: this.#limitBytes, usedBytes, refused };
   }
 
   /** Decides whether a ZoneDelegation fits, and records and logs a refusal. @returns the reason if it does not fit */
   admit(name: string): string | undefined {
-    if (this.#fits(this.#candidates.get(name)!)) {
+    const room = this.#room();
+    if (this.#fits(this.#candidates.get(name)!, room)) {
       this.#refused.delete(name);
       return undefined;
     }
-    const problem = this.#describe(name);
+    this.#zonesMaxAtRefusal = room.zonesMax;
+    const problem = describe(name, room);
     if (!this.#refused.has(name)) this.#log.warn("a ZoneDelegation exceeds the memory budget", { problem });
     this.#refused.add(name);
     return problem;
@@ -79,33 +96,52 @@ export class ZoneBudget {
     return this.#refused.has(name);
   }
 
+  /** Whether refused zones may fit now, because peers have left. */
+  get hasNewRoom(): boolean {
+    return this.#refused.size > 0 && this.#room().zonesMax > this.#zonesMaxAtRefusal;
+  }
+
   /** Forgets a deleted ZoneDelegation. @returns whether others are waiting for room */
   forget(name: string): boolean {
     this.#refused.delete(name);
     return this.#refused.size > 0;
   }
 
-  /** Whether an update stores a decision. This replica may have made another one, before it had seen the same objects. */
+  /**
+   * Whether an update stores a decision, or makes room. This replica may have made another decision, before it had seen the
+   * same objects.
+   */
   isDecision(old: ZoneDelegation, zone: ZoneDelegation): boolean {
-    if (this.#candidates.size <= this.#zonesMax) return false;
+    if (this.hasNewRoom) return true;
+    if (this.#refused.size === 0 && this.#candidates.size <= this.#room().zonesMax) return false;
     return wasServed(old) !== wasServed(zone) || acceptance(old)?.reason !== acceptance(zone)?.reason;
   }
 
-  get #zonesMax(): number {
-    return Math.floor(this.#limitBytes / this.#bytesPerZone);
+  /** Every zone counts with the peers of the one that has the most, because a new zone's own are not known yet. */
+  #room(): Room {
+    let peerCount = this.#peerCountMin;
+    for (const each of this.#candidates.values()) peerCount = Math.max(peerCount, each.peerCount);
+    const bytesPerZone =
+      peerCount === 0 ? zoneBytes.alone : zoneBytes.withPeers + zoneBytes.perPeer * peerCount;
+    return { bytesPerZone, zonesMax: Math.floor(this.#limitBytes / bytesPerZone) };
   }
 
-  #fits(zone: Candidate): boolean {
-    if (zone.isKept || this.#candidates.size <= this.#zonesMax) return true;
+  #fits(zone: Candidate, { zonesMax }: Room): boolean {
+    if (zone.isKept || this.#candidates.size <= zonesMax) return true;
     let ahead = 0;
     for (const { isKept, since, name } of this.#candidates.values())
       if (isKept || since < zone.since || (since === zone.since && name < zone.name)) ahead += 1;
-    return ahead < this.#zonesMax;
+    return ahead < zonesMax;
   }
+}
 
-  #describe(name: string): string {
-    return `ZoneDelegation ${name} is not served, because the operator's memory limit has room for ${this.#zonesMax} zones; delete ZoneDelegations, or raise that limit by ${this.#bytesPerZone / 1024} KiB for each further one`;
-  }
+function describe(name: string, { bytesPerZone, zonesMax }: Room): string {
+  return `ZoneDelegation ${name} is not served, because the operator's memory limit has room for ${zonesMax} zones; delete ZoneDelegations, or raise that limit by ${bytesPerZone / 1024} KiB for each further one`;
+}
+
+/** One of the names is normally this cluster's own. */
+function storedPeerCount({ status }: ZoneDelegation): number {
+  return Math.max(0, new Set(status?.dnsServers?.map(({ name }) => name)).size - 1);
 }
 
 function acceptance({ status }: ZoneDelegation): Condition | undefined {

@@ -181,6 +181,10 @@ export class FleetStateStore {
     if (object.data?.[clusterStateKey] === undefined)
       this.#runtime.log.warn("the cluster state is not published: it is too large or was rejected", {
         configMap: fleetStateName,
+        remedy:
+          rejection === undefined
+            ? "the limit is 256 KiB; use fewer zones or peers"
+            : "allow the operator to write this ConfigMap",
         error: rejection,
       });
     this.#stored = desired.data;

@@ -14,7 +14,7 @@ import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { lookUpDelegation } from "../delegation/discovery/parent-delegation.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { ZoneBudget } from "../delegation/zone-budget.ts";
+import { peersPerZoneMax, ZoneBudget } from "../delegation/zone-budget.ts";
 import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
 import { GraceStore } from "../grace/grace-store.ts";
@@ -183,7 +183,8 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     memory: networkBudgets?.["peer-zones"],
   });
   const areDynamic = config.areGeoTagsDynamic;
-  const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
+  const peersThatFit = (): number => peersPerZoneMax(config.budget?.memoryBytes, servedZones.zones.length);
+  const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic, peersThatFit });
   members.on("change", () => cacheBudget?.setPeerCount(members.peerCount));
   const servedZones = new ServedZones({ peers, members, config });
 

@@ -9,6 +9,8 @@ export interface ZoneMembersOptions {
   readonly nameServerPrefix: string;
   /** Whether clusters other than the configured ones may join. */
   readonly areDynamic: boolean;
+  /** How many peers a zone has memory for. Default: any number. */
+  readonly peersThatFit?: () => number;
 }
 
 /** Limit on reported but unconfirmed geo tags, because forged NOTIFYs can name any number of them. */
@@ -85,7 +87,11 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   }
 
   remainingCapacity(zone: string): number {
-    return Math.max(0, maxPeers - this.of(zone).length);
+    return Math.max(0, Math.min(maxPeers, this.#peersMax) - this.of(zone).length);
+  }
+
+  get #peersMax(): number {
+    return Math.min(maxDelegatedPeers, this.#options.peersThatFit?.() ?? Infinity);
   }
 
   /** Sets the candidates from the parent's delegation. If they would exceed the limit, none is added, and members stay. */
@@ -95,13 +101,18 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     const tags = this.#tagsOf(zone, nameServers);
     const members = this.of(key);
     const count = new Set([...members, ...tags]).size;
-    const fits = count <= Math.max(maxDelegatedPeers, members.length);
+    const limit = this.#peersMax;
+    const fits = count <= Math.max(limit, members.length);
+    const remedy =
+      count > maxDelegatedPeers
+        ? "remove unused name servers from the parent zone"
+        : "raise the operator's memory limit, delete ZoneDelegations, or remove unused name servers from the parent zone";
     this.#delegated.set(key, new Set(fits ? tags : []));
     if (fits) this.#refusals.delete(key);
     else
       this.#refusals.set(
         key,
-        `the delegation of ${key} would give it ${count} peers, and the limit is ${maxDelegatedPeers}; known peers are kept, and the delegation is not updated; remove unused name servers from the parent zone`,
+        `the delegation of ${key} would give it ${count} peers, and the limit is ${limit}; known peers are kept, and the delegation is not updated; ${remedy}`,
       );
   }
 
