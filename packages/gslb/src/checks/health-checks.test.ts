@@ -258,24 +258,6 @@ test("probes that miss an interval are logged with the remedy, once in five minu
   assert.match(JSON.stringify(warnings[0]), /run late.*"concurrency":2.*raise --health-check-concurrency/);
 });
 
-test("a passing verdict is unknown while its probe is overdue, and a failing one stays", async () => {
-  const { ingress, set, state, advance, changes } = await setUp({ concurrency: 2 });
-  const states = (): string[] => [address, otherAddress].map((at) => state("a/app", "app", at));
-  const failing = "failing: unexpected status code";
-  ingress.respond = (_request, to) => [to === address ? ok : "HTTP/1.1 503\r\n\r\n"];
-  set("a/app", { addresses: [address, otherAddress] });
-  await advance(20_000);
-  set("a/many", { hosts: manyHosts(100, "hang") });
-  await advance(60_000);
-  assert.deepEqual(states(), ["passing", failing]);
-  changes.length = 0;
-  await advance(30_000);
-  assert.deepEqual([states(), changes], [["unknown", failing], ["a/app"]]);
-  set("a/many", { hosts: [] });
-  await advance(1_000);
-  assert.deepEqual(states(), ["passing", failing]);
-});
-
 for (const pauseMs of [150, 450, 3_000, 60_000])
   test(`a pause of ${pauseMs} ms during a probe is not a failure`, async () => {
     const { simulation, operator, checks, set, state, advance, changes } = await setUp();

@@ -8,12 +8,7 @@ import {
   type HealthCheck,
   type RestrictedOption,
 } from "../decide/health/health-check-settings.ts";
-import {
-  afterOverdueProbe,
-  afterProbe,
-  type CheckProgress,
-  type ProbeResult,
-} from "../decide/health/health-check-state.ts";
+import { afterProbe, type CheckProgress, type ProbeResult } from "../decide/health/health-check-state.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
@@ -45,7 +40,7 @@ interface RunningCheck {
 
 interface VerdictChange {
   readonly check: WantedCheck;
-  readonly result: ProbeResult | "overdue";
+  readonly result: ProbeResult;
   readonly from: CheckedAddress["state"];
   readonly to: CheckedAddress["state"];
 }
@@ -165,12 +160,9 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     return running;
   }
 
-  #count(running: RunningCheck, check: WantedCheck, result: VerdictChange["result"]): void {
+  #count(running: RunningCheck, check: WantedCheck, result: ProbeResult): void {
     const before = running.progress.verdict;
-    running.progress =
-      result === "overdue"
-        ? afterOverdueProbe(running.progress)
-        : afterProbe(running.progress, result, running.settings);
+    running.progress = afterProbe(running.progress, result, running.settings);
     const { verdict } = running.progress;
     if (verdict === before) return;
     this.#changes.push({ check, result, from: before.state, to: verdict.state });
@@ -196,7 +188,6 @@ export class HealthChecks extends EventEmitter<HealthChecksEvents> {
     { check: { key, host, planned, settings }, result, to }: VerdictChange,
     furtherHosts: number,
   ): void {
-    if (result === "overdue") return;
     const fields = {
       [this.#keyField]: key,
       host,

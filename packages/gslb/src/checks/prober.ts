@@ -12,8 +12,7 @@ export interface PeriodicProbe extends ProbeRequest {
 
 export interface ProbeListener {
   readonly tenant: string;
-  /** `overdue` is repeated while the probe has waited so long for a slot that its last result is out of date. */
-  readonly onResult: (result: ProbeResult | "overdue") => void;
+  readonly onResult: (result: ProbeResult) => void;
 }
 
 /** The activity of active health checks, for metrics. */
@@ -31,7 +30,7 @@ interface SharedProbe {
   readonly listeners: Set<ProbeListener>;
   /** In monotonic milliseconds. */
   dueMs: number;
-  /** Cancels the timer or the running task. Absent while the probe waits for a slot. */
+  /** Cancels the timer or the running task. */
   cancel: (() => void) | undefined;
 }
 
@@ -42,9 +41,6 @@ const slotMsMin = 50;
  * needs several iterations.
  */
 const startsMax = 2;
-/** Long enough for each observer's report on a late probe to reach the address's cluster. */
-const overdueMs = 60_000;
-const queueCheckMs = 5_000;
 const warningIntervalMs = 300_000;
 const stopped = new Error("the probe has ended");
 
@@ -56,7 +52,6 @@ export class Prober {
   readonly #slots: FairSlots<SharedProbe>;
   readonly #probes = new Map<string, SharedProbe>();
   readonly #finished = { responded: 0, failed: 0, discarded: 0 };
-  #cancelQueueCheck: (() => void) | undefined;
   #warnedAtMs = -Infinity;
 
   constructor(
@@ -67,10 +62,7 @@ export class Prober {
     this.#tasks = tasks;
     this.#concurrency = concurrency;
     this.#slots = new FairSlots(concurrency, { jobs: startsMax, clock: runtime.clock });
-    tasks.signal.addEventListener("abort", () => {
-      this.#cancelQueueCheck?.();
-      this.#probes.forEach((shared) => this.#stop(shared));
-    });
+    tasks.signal.addEventListener("abort", () => this.#probes.forEach((shared) => this.#stop(shared)));
   }
 
   get counts(): ProbeCounts {
@@ -111,31 +103,13 @@ export class Prober {
       shared.cancel = undefined;
       const tenants = new Set([...shared.listeners].map(({ tenant }) => tenant));
       this.#slots.request(shared, tenants, (slot) => this.#run(shared, slot));
-      this.#watchQueue();
     });
   }
 
-  /** One timer for all waiting probes, because one each would add half to their memory. */
-  #watchQueue(): void {
-    const { clock } = this.#runtime;
-    if (this.#slots.waiting === 0) return;
-    this.#cancelQueueCheck ??= clock.after(queueCheckMs, () => {
-      this.#cancelQueueCheck = undefined;
-      const nowMs = clock.monotonicMs();
-      let longestMs = 0;
-      for (const { periodic, listeners, dueMs, cancel } of this.#probes.values()) {
-        const waitedMs = nowMs - dueMs;
-        if (cancel !== undefined || waitedMs <= periodic.intervalMs) continue;
-        longestMs = Math.max(longestMs, waitedMs);
-        if (waitedMs > overdueMs) for (const { onResult } of listeners) onResult("overdue");
-      }
-      if (longestMs > 0) this.#warnLate(longestMs);
-      this.#watchQueue();
-    });
-  }
-
-  #warnLate(waitedMs: number): void {
+  #warnIfLate({ dueMs, periodic }: SharedProbe): void {
     const { clock, log } = this.#runtime;
+    const waitedMs = clock.monotonicMs() - dueMs;
+    if (waitedMs <= periodic.intervalMs || this.#slots.waiting === 0) return;
     if (clock.monotonicMs() - this.#warnedAtMs < warningIntervalMs) return;
     this.#warnedAtMs = clock.monotonicMs();
     log.warn("health checks run late, so failures and recoveries are noticed late", {
@@ -150,6 +124,7 @@ export class Prober {
 
   /** Probes once and schedules the next probe. Missed intervals are skipped. */
   #run(shared: SharedProbe, slot: Disposable): void {
+    this.#warnIfLate(shared);
     const { intervalMs } = shared.periodic;
     const scope = this.#tasks.child();
     shared.cancel = () => scope.abort(stopped);

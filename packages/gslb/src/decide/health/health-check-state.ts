@@ -25,7 +25,7 @@ export type ProbeResult =
 /** The verdict of a check on one address of one host. Only `failing` withdraws the address. */
 export interface CheckVerdict {
   /**
-   * - `unknown`: neither the rise nor the fall count has been reached yet, or the address passed but its probe is overdue.
+   * - `unknown`: neither the rise nor the fall count has been reached yet.
    * - `disabled`: the administrator has not enabled checks, or has not allowed the options in `forbidden`.
    * - `notAllowed`: the address is outside the networks that may be checked.
    */
@@ -78,14 +78,6 @@ export function afterProbe(before: CheckProgress, result: ProbeResult, check: He
       ? verdict.cause !== outcome && endsWith(Math.max(2, check.fall), (each) => each === outcome)
       : endsWith(check.fall, (each) => each !== "passed");
   return { verdict: changes ? { state: "failing", cause: outcome } : verdict, recent };
-}
-
-/**
- * Accounts for a probe that is overdue. A failing verdict stays, because probes that time out are what delays the others,
- * and observers that expired their failures at different times would never reach a majority.
- */
-export function afterOverdueProbe(before: CheckProgress): CheckProgress {
-  return before.verdict.state === "passing" ? { ...before, verdict: { state: "unknown" } } : before;
 }
 
 function outcomeOf(result: ProbeResult, { http }: HealthCheck): CheckFailure | "passed" {
