@@ -400,14 +400,14 @@ await describeLimits("the operator", () => {
     assert.match(await operator.metrics(), /^meridian_budget_refused\{kind="DNSEndpoint".*\} 1$/m);
   });
 
-  test("the operator starts with the persisted targets of 480,000 hosts", async () => {
+  test("the operator starts with the persisted targets of 720,000 hosts", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);
     const labels = {
       "app.kubernetes.io/managed-by": "meridian",
       "app.kubernetes.io/component": "peer-views",
     };
-    for (let shard = 0; shard < 16; shard++) {
+    for (let shard = 0; shard < 24; shard++) {
       const entries = Array.from({ length: 30_000 }, (_, at) => [`${shard}-${at}`, { A: { targets: [] } }]);
       const views = { zone: "cloud.example.com", geoTag: "us", hosts: Object.fromEntries(entries) };
       const metadata = { name: `meridian-peer-us-${shard}`, labels };

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
+import { hostReportText } from "../protocol/host-report.ts";
+import { reportCipher } from "../protocol/sealed-report.ts";
+import { countedPeers, gslbBytes } from "../resources/record-cost.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { textHash } from "../text/text-hash.ts";
 import { ConfigMapPeerViewStore, type ViewKey } from "./peer-view-store.ts";
@@ -47,9 +50,15 @@ test("a start loads the views of all hosts that the budget admits, and discards 
   const server = new FakeObjects();
   const hosts = Array.from({ length: 1_000 }, (_, index) => `h${index}.cloud.example.com`);
   const first = open(simulation, server);
+  const cipher = reportCipher(Buffer.alloc(32, 1));
+  const targets = {
+    A: ["192.0.2.101", "192.0.2.102"],
+    AAAA: ["2001:db8:1234:5678:9abc:def0:1234:1001", "2001:db8:1234:5678:9abc:def0:1234:1002"],
+  };
   for (const host of hosts) {
-    first.memory.set(key(host), { targets: ["192.0.2.1", "192.0.2.2"] });
-    first.memory.set({ ...key(host), family: "AAAA" }, { targets: ["2001:db8::1"] });
+    const reportText = `${hostReportText(host, {})} ${cipher.seal(hostReportText(host, { targets }))}`;
+    for (const family of ["A", "AAAA"] as const)
+      first.memory.set({ ...key(host), family }, { targets: targets[family], reportText });
   }
   await simulation.run({ untilMs: 1_000 });
   first.stop();
@@ -60,9 +69,14 @@ test("a start loads the views of all hosts that the budget admits, and discards 
     stop();
     return hosts.filter((host) => memory.get(key(host)) !== undefined).length;
   };
-  // The lowest charge per peer is that of a host that only eight discovered peers declare.
-  assert.equal(await loadedUnder((hosts.length * 15 * 1024) / 8), hosts.length);
-  const kept = await loadedUnder(500_000);
+  // The charge per peer is lowest with eight discovered ones, and served hosts may exceed the budget by 20%.
+  const charged = gslbBytes(
+    hosts.map((host) => ({ host })),
+    { all: 1, ipv6: 0 },
+    countedPeers(1, 8),
+  );
+  assert.equal(await loadedUnder(charged / 8 / 1.2), hosts.length);
+  const kept = await loadedUnder(800_000);
   assert.ok(kept > 200 && kept < 500, `${kept} hosts`);
   assert.equal(await loadedUnder(Infinity), kept);
 });

@@ -33,8 +33,8 @@ type ObjectClient = Pick<KubeClient, "get" | "list" | "create" | "update" | "del
 const shards = 16;
 const labels = { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" };
 const contentKey = "views.json";
-/** The views of as many hosts as the total budget admits take less than this share of it. */
-const loadedShare = 1 / 3;
+/** A full budget of dual-stack hosts with sealed reports from eight peers takes about half of the total. */
+const loadedShare = 0.6;
 /** What a JSON value takes in memory, besides its text. */
 const valueBytes = 50;
 
@@ -111,7 +111,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
         continue;
       }
       log.warn(
-        "discarding a peer's persisted targets, which exceed a third of the memory budget; they return when the peer answers",
+        "discarding a peer's persisted targets, which exceed their share of the memory budget; they return when the peer answers",
         { configMap },
       );
       // Nothing would update or delete targets that are not loaded, and they would be outdated at a later start.

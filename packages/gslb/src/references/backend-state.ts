@@ -5,7 +5,7 @@ import { slicesServing, type SliceSummary } from "./service-ports.ts";
 
 /** A Service's health: whether it exists, and whether one of the ports in use has a ready endpoint. */
 export function backendState(
-  service: Partial<Service> | undefined,
+  service: Service | undefined,
   allSlices: readonly SliceSummary[],
   ports: ServiceRef["ports"],
 ): BackendState {

@@ -22,7 +22,7 @@ export function sliceSummary(slice: EndpointSlice): SliceSummary {
  * @param names the names of the Service's ports. Default: all ports.
  */
 export function slicesServing(
-  { spec }: Partial<Service>,
+  { spec }: Service,
   slices: readonly SliceSummary[],
   names?: readonly string[],
 ): readonly SliceSummary[] {

@@ -34,18 +34,11 @@ export class BackendWalk {
         ...reference,
         namespace: reference.namespace || (owner.metadata.namespace ?? ""),
       }))
-      .filter((each) => isService(each) && this.#isMissing(objectKey(each)));
+      .filter((each) => isService(each) && this.#reads.get(serviceObjects, objectKey(each)) === undefined);
     if (missing.length > 0) return missing.map(({ namespace, name }) => ({ is: "service", namespace, name }));
     // The weight of a single backend is ignored.
     const used = references.length === 1 ? references : references.filter(({ weight }) => weight !== 0);
     return used.length === 0 ? failure : [...new Set(used.flatMap((each) => this.#of(each, owner)))];
-  }
-
-  #isMissing(serviceKey: string): boolean {
-    const reads = this.#reads;
-    return (
-      (reads.get(serviceObjects, serviceKey) ?? reads.omission(serviceObjects, serviceKey)) === undefined
-    );
   }
 
   #of(reference: TraefikBackend, owner: KubeObject): readonly Backend[] {
