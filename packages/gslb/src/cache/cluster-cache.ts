@@ -132,13 +132,16 @@ export class ClusterCache implements ReferenceSource {
   backend({ namespace, name, ports }: ServiceRef): BackendState {
     const key = `${namespace}/${name}`;
     const slices = this.sliceSummaries(key);
-    const version = this.services.versionOf(key);
-    const isOmitted = version === undefined && this.omission(this.services.type, key) !== undefined;
-    if (isOmitted && slices.length === 0) return { state: "notFound", readyEndpoints: 0, isIgnored: true };
-    // The ports of an omitted Service are unknown, so the endpoints of all its ports count.
-    return memoizeOnList(slices, ["backend", version, isOmitted, ports], () =>
-      backendState(isOmitted ? {} : this.services.lister.get(key), slices, ports),
+    const omitted = this.omittedService(key);
+    const backend = memoizeOnList(slices, ["backend", omitted ?? this.services.versionOf(key), ports], () =>
+      backendState(omitted ?? this.services.lister.get(key), slices, ports),
     );
+    const isIgnored = backend.state === "notFound" && this.omission(this.services.type, key) !== undefined;
+    return isIgnored ? { ...backend, isIgnored } : backend;
+  }
+
+  omittedService(key: string): Service | undefined {
+    return this.budget?.omittedService(key);
   }
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {

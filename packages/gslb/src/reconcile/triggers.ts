@@ -150,7 +150,9 @@ function watchBackends({ cache, gslbs }: TriggerTargets, urgent: FanOut): void {
     if (readinessOf(old) !== readinessOf(slice)) urgent.add(index.ofSlices(service, "readiness"), namespace);
   };
   cache.slices.addHandler(onEveryChange(changed));
-  cache.budget?.on("slices", replanReaders);
+  cache.budget?.on("slices", (service, isScaling) =>
+    isScaling ? urgent.add([index.ofService(service)], namespaceOf(service)) : replanReaders(service),
+  );
 }
 
 function sizeOf(slice: EndpointSlice): readonly number[] {

@@ -2,7 +2,6 @@ import type { Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { labelLengthMax } from "../names/dns-name.ts";
-import { serviceObjects } from "../resources/object-kind.ts";
 import { hostServicesMax } from "../resources/status-limits.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { counted } from "../text/phrases.ts";
@@ -101,7 +100,7 @@ export class BackendServices {
       if (isRefused === true || this.#planned.has(use)) continue;
       this.#planned.add(use);
       const times = this.#options.countsEachPort ? (ports?.length ?? 1) : 1;
-      const cost = valueCost(reads.get(serviceObjects, key)) + reads.countingCost(key);
+      const cost = valueCost(reads.backendService(key)) + reads.countingCost(key);
       reads.cost.spend(times * cost, "Service ports or endpoints");
     }
   }
@@ -156,7 +155,7 @@ export class BackendServices {
   }
 
   #service({ namespace, name }: ServiceBackend): Service | undefined {
-    return this.#reads.get(serviceObjects, `${namespace}/${name}`);
+    return this.#reads.backendService(`${namespace}/${name}`);
   }
 }
 

@@ -27,7 +27,7 @@ export interface ReferenceSource {
   decodeInSteps?(kind: ObjectKind, key: string): Iterable<void>;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
   slicesOf(serviceKey: string): readonly EndpointSlice[];
-  /** Like `slicesOf`, but decodes nothing. */
+  /** Unlike `slicesOf`, it decodes nothing, and includes the slices that are not cached. */
   sliceSummaries(serviceKey: string): readonly SliceSummary[];
   /** The keys of the Services that have this key among their `exposedServiceKeys`. */
   exposedServices(indexKey: string): readonly string[];
@@ -35,6 +35,8 @@ export interface ReferenceSource {
   matching(selection: Selection): readonly string[];
   /** Why an object that exists is not cached, if it is not. */
   omission?(kind: Pick<ObjectKind, "group" | "plural">, key: string): string | undefined;
+  /** A Service that exists but is not cached, with only its name and ports. `undefined` if those are unknown too. */
+  omittedService?(key: string): Service | undefined;
   /** The key of such an object that the selector matches. */
   omittedMatch?(selection: Selection): string | undefined;
 }
@@ -122,6 +124,11 @@ export class RecordedReads {
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
     return this.#get(kind, key, { isCounted: true });
+  }
+
+  /** Gets a Service for its health. One that is not cached has only its name and ports. */
+  backendService(key: string): Service | undefined {
+    return this.get(serviceObjects, key) ?? this.#source.omittedService?.(key);
   }
 
   /** Gets a Service that was found to be the proxy's. See `spendOnService`. */

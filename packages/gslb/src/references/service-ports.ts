@@ -9,6 +9,8 @@ export type ServicePort = NonNullable<NonNullable<Service["spec"]>["ports"]>[num
 /** What health needs of an EndpointSlice. It is cached, so that no reconcile decodes the endpoints of a large Service. */
 export interface SliceSummary extends EndpointSummary {
   readonly ports: NonNullable<EndpointSlice["ports"]>;
+  /** Set if the slice is not cached and has too many ports to keep. It then counts for all ports of its Service. */
+  readonly hasUnknownPorts?: boolean;
 }
 
 export function sliceSummary(slice: EndpointSlice): SliceSummary {
@@ -33,8 +35,8 @@ export function slicesServing(
   if (wantedNames.size === 0) return slices;
   const wanted = used === undefined ? all : [...used].map((name) => all[positions.get(name)!]!);
   const hasNumericTarget = !wanted.every(hasNamedTarget);
-  return slices.filter(({ ports }) => {
-    if (ports.some((port) => wantedNames.has(nameOf(port)))) return true;
+  return slices.filter(({ ports, hasUnknownPorts = false }) => {
+    if (hasUnknownPorts || ports.some((port) => wantedNames.has(nameOf(port)))) return true;
     // ingress-nginx falls back to a numeric target port, so a hand-written slice need not list the port.
     return hasNumericTarget && !ports.some((port) => positions.has(nameOf(port)));
   });

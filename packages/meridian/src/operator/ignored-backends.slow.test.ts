@@ -15,6 +15,8 @@ import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const ref = { namespace: "demo", name: "app" };
 const address = "192.0.2.1";
+/** More than the caches hold. */
+const dense = { annotations: { "meridian/dense": ",".repeat(100_000) } };
 const serviceLabel = "kubernetes.io/service-name";
 /** Of the 16 large slices, the caches hold about 12. Those with the last names are ignored. */
 const [firstSlice, ignoredSlice] = ["large10", "large25"];
@@ -43,11 +45,11 @@ async function open(annotations = {}) {
       cluster().operator.copies.find(({ type }) => type.kind === kind)!.status.objects,
     setReadyCount: (name: string, count: number) =>
       patch(endpointSliceType, name, { endpoints: endpoints(name, count) }),
-    createLargeSlices: async () => {
+    createLargeSlices: async (ports: readonly { name: string; port: number }[] = []) => {
       for (let number = 10; number <= 25; number++) {
         const name = `large${number}`;
         const metadata = { ...ref, name, labels: { [serviceLabel]: "app" } };
-        const slice = { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", metadata } as const;
+        const slice = { apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", metadata, ports } as const;
         await settle(
           client().create(endpointSliceType, {
             ...slice,
@@ -94,7 +96,7 @@ for (const how of ["is deleted", "is moved to another Service", "gets another po
     assert.deepEqual(answer("app"), []);
   });
 
-test("meridian/min-ready counts each endpoint once while its EndpointSlice is ignored and returns", async () => {
+test("meridian/min-ready counts the endpoints of a slice once while it is ignored, and after it has returned", async () => {
   const running = await open({ "meridian/min-ready": "10" });
   const { client, settle, answer, createLargeSlices, setReadyCount, cachedCount } = running;
   const before = cachedCount("EndpointSlice");
@@ -138,4 +140,23 @@ test("a host that is moved to an ignored Service keeps its answer", async () => 
   assert.deepEqual([...answers], [address]);
   await settle(setBackendReady(client(), "next", false), 500);
   assert.deepEqual(answer("app"), []);
+});
+
+test("a host follows the ports of its ignored Service", async () => {
+  const { patch, answer, cachedCount } = await open();
+  const before = cachedCount("Service");
+  await patch(serviceType, "app", { metadata: dense });
+  for (const port of [80, 81, 80]) {
+    await patch(serviceType, "app", { spec: { ports: [{ port }] } });
+    assert.deepEqual([answer("app"), cachedCount("Service")], [port === 80 ? [address] : [], before - 1]);
+  }
+});
+
+test("an ignored EndpointSlice with too many ports to keep counts for a named target port", async () => {
+  const { patch, answer, createLargeSlices, setReadyCount } = await open();
+  const ports = Array.from({ length: 40 }, (_, at) => ({ name: `p${at}`, port: 80 + at }));
+  await patch(serviceType, "app", { spec: { ports: [{ ...ports[0], targetPort: "web" }] } });
+  await createLargeSlices(ports);
+  await setReadyCount(ignoredSlice, 1);
+  assert.deepEqual(answer("app"), [address]);
 });

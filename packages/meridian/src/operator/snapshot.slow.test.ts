@@ -362,7 +362,12 @@ test("the snapshot has the last health of a backend whose Service and EndpointSl
   const before = cachedCounts();
   await eu.restart(smallCaches);
   const ports = Array.from({ length: 19_000 }, (_, at) => ({ name: `p${at}`, port: at + 1 }));
-  await complete(eu.client.patch(serviceType, ref, { type: "merge", body: { spec: { ports } } }));
+  await complete(
+    eu.client.patch(serviceType, ref, {
+      type: "merge",
+      body: { metadata: { annotations: { "meridian/dense": ",".repeat(100_000) } } },
+    }),
+  );
   await complete(eu.client.patch(endpointSliceType, ref, { type: "merge", body: { ports } }));
   for (const isReady of [false, true]) {
     await pass(70_000);

@@ -1,6 +1,6 @@
 import type { BudgetConfig } from "../../config/budget-config.ts";
 import { fairShare } from "../../resources/fair-share.ts";
-import type { SliceReadiness } from "./slice-readiness.ts";
+import type { SliceCounts } from "./backend-summaries.ts";
 
 export type CacheLimits = Pick<
   BudgetConfig,
@@ -64,7 +64,9 @@ export interface CacheDemand {
   /** Only for a Gslb that has hosts in its stored or planned status. */
   readonly served: ServedGslb | undefined;
   /** Only for an EndpointSlice that names its Service. */
-  readonly readiness?: SliceReadiness | undefined;
+  readonly counts?: SliceCounts | undefined;
+  /** Only for a Service: see `servicePortsJson`. */
+  readonly portsJson?: string | undefined;
   /** Only for a DNSEndpoint: what its static records need of the total budget. */
   readonly staticBytes?: number;
   /** The demand of the stored object, if `served` comes from a plan. */

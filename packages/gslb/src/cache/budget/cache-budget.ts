@@ -11,11 +11,13 @@ import {
   endpointSliceType,
   objectKey,
   parseObjectKey,
+  serviceType,
   type KubeObject,
+  type Service,
 } from "@meridian/kube";
 import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
 import type { Selection } from "../../references/reference-source.ts";
-import type { SliceSummary } from "../../references/service-ports.ts";
+import type { ServicePort, SliceSummary } from "../../references/service-ports.ts";
 import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
@@ -44,7 +46,7 @@ import { OmittedKeys } from "./omitted-keys.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { surelyMatches } from "./selector-keys.ts";
 import { SliceKeys } from "./slice-keys.ts";
-import { omittedSliceSummary } from "./slice-readiness.ts";
+import { omittedSliceSummary, readinessOf } from "./backend-summaries.ts";
 import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
@@ -60,16 +62,16 @@ export interface CacheBudgetOptions {
 }
 
 interface CacheBudgetEvents {
-  /** An object has been omitted, or an omitted one has been deleted or relabelled. Informer handlers may have seen none of that. */
+  /** An object has been omitted, or an omitted one has been deleted, relabelled or given other ports. Informer handlers may have seen none of that. */
   change: [type: Informer["type"], key: string];
-  /** The result of `omittedSlices` may have changed. */
-  slices: [serviceKey: string];
+  /** The result of `omittedSlices` may have changed. With `isScaling`, only in ways that `readinessOf` leaves out. */
+  slices: [serviceKey: string, isScaling: boolean];
   /** What the caches take of the total budget, or would take of a larger one, has changed. */
   charge: [bytes: number, wantedBytes: number];
 }
 
 /** What the snapshot keeps of an omitted object. */
-export type SavedOmission = Pick<CacheDemand, "key" | "usedAs" | "selectedAs" | "readiness">;
+export type SavedOmission = Pick<CacheDemand, "key" | "usedAs" | "selectedAs" | "counts" | "portsJson">;
 
 type KindOfInformer = Pick<Informer["type"], "group" | "plural">;
 
@@ -306,6 +308,15 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return undefined;
   }
 
+  /** See `ReferenceSource.omittedService`. */
+  omittedService(key: string): Service | undefined {
+    const { omitted, demands } = this.#trackedKind(serviceType)!;
+    const portsJson = omitted.isMissing(key) ? demands.get(key)!.portsJson : undefined;
+    if (portsJson === undefined) return undefined;
+    const ports = JSON.parse(portsJson) as ServicePort[];
+    return { apiVersion: "v1", kind: "Service", metadata: parseObjectKey(key), spec: { ports } };
+  }
+
   /** The EndpointSlices of a Service that are not cached. */
   omittedSlices(serviceKey: string): readonly SliceSummary[] {
     const { omitted, demands } = this.#trackedKind(endpointSliceType)!;
@@ -313,7 +324,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return this.#sliceKeys
       .of(serviceKey)
       .filter((key) => omitted.isMissing(key))
-      .map((key) => omittedSliceSummary(demands.get(key)!.readiness!));
+      .map((key) => omittedSliceSummary(demands.get(key)!.counts!));
   }
 
   /** The omitted objects that served Gslbs may refer to. After a start from the snapshot, they must not count as deleted. */
@@ -324,8 +335,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return tracked.omitted.missing().flatMap((key) => {
       const demand = tracked.demands.get(key)!;
       const cutoff = this.#cutoffs.get(namespaceOf(key));
-      const { usedAs, selectedAs, readiness } = demand;
-      return cutoff === undefined || mayBeUsed(demand, cutoff) ? { key, usedAs, selectedAs, readiness } : [];
+      const { usedAs, selectedAs, counts, portsJson } = demand;
+      return cutoff === undefined || mayBeUsed(demand, cutoff)
+        ? { key, usedAs, selectedAs, counts, portsJson }
+        : [];
     });
   }
 
@@ -383,12 +396,13 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #updateSlice({ omitted }: Tracked, before: CacheDemand | undefined, after?: CacheDemand): void {
-    if (before?.usedAs === after?.usedAs && deepEqual(before?.readiness, after?.readiness)) return;
-    if (before?.readiness !== undefined) this.#sliceKeys.delete(before.usedAs, before.key);
-    if (after?.readiness !== undefined) this.#sliceKeys.add(after.usedAs, after.key);
-    for (const demand of [before, after])
-      if (demand?.readiness !== undefined && omitted.isMissing(demand.key))
-        this.emit("slices", demand.usedAs);
+    if (before?.usedAs === after?.usedAs && deepEqual(before?.counts, after?.counts)) return;
+    if (before?.counts !== undefined) this.#sliceKeys.delete(before.usedAs, before.key);
+    if (after?.counts !== undefined) this.#sliceKeys.add(after.usedAs, after.key);
+    if (!omitted.isMissing((before ?? after)!.key)) return;
+    const [old, now] = [before, after].map((each) => each?.counts && [each.usedAs, readinessOf(each.counts)]);
+    const services = [before, after].flatMap((each) => (each?.counts === undefined ? [] : each.usedAs));
+    for (const service of new Set(services)) this.emit("slices", service, deepEqual(old, now));
   }
 
   #recount(tracked: Tracked, key: string): void {
@@ -414,7 +428,10 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const wasOmitted = tracked.omitted.stateOf(key) === "omitted";
     const cachedBytes = wasOmitted ? 0 : (before?.bytes ?? 0);
     const demand = this.#count(tracked, stored);
-    if (wasOmitted && !deepEqual(before?.selectedAs, demand.selectedAs))
+    if (
+      wasOmitted &&
+      (before?.portsJson !== demand.portsJson || !deepEqual(before?.selectedAs, demand.selectedAs))
+    )
       this.emit("change", tracked.informer.type, key);
     if (!this.#fits(demand)) this.#omit(tracked, key);
     else {
@@ -463,8 +480,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (omitted.stateOf(key) === "omitted") return;
     omitted.set(key, "omitted");
     informer.evict(key);
-    const { readiness, usedAs } = demands.get(key)!;
-    if (readiness !== undefined) this.emit("slices", usedAs);
+    const { counts, usedAs } = demands.get(key)!;
+    if (counts !== undefined) this.emit("slices", usedAs, false);
     this.emit("change", informer.type, key);
   }
 

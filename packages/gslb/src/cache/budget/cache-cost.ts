@@ -11,10 +11,12 @@ import { includedAddresses, servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { peakFactor, type CacheDemand, type ReferenceKey, type ServedGslb } from "./allocate-cache.ts";
 import { labelKeys, selectorKeys } from "./selector-keys.ts";
-import { sliceReadiness } from "./slice-readiness.ts";
+import { servicePortsJson, sliceCounts } from "./backend-summaries.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
 const entryBytes = 600;
+/** A slice's `SliceCounts`, and its entry in `SliceKeys`. */
+const countsBytes = 170;
 /** A Gslb's plan keeps it decoded. */
 const gslbFactor = 3;
 /** The plan and status of a Gslb that serves nothing. The record budget counts those of the others. */
@@ -38,16 +40,26 @@ const [zero, nine] = [codeOf("0"), codeOf("9")];
 export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string): CacheDemand {
   const key = objectKey(object.metadata);
   const serviceKey = kind === "EndpointSlice" ? serviceKeyOf(object as EndpointSlice)?.[0] : undefined;
+  const counts = serviceKey === undefined ? undefined : sliceCounts(object as EndpointSlice);
+  const portsJson = kind === "Service" ? servicePortsJson(object as Service) : undefined;
+  const summaryBytes =
+    (counts === undefined ? 0 : countsBytes) + ((counts?.portsJson ?? portsJson)?.length ?? 0);
   const demand = {
     kind,
     key,
     since: Date.parse(object.metadata.creationTimestamp ?? "") || 0,
     bytes:
-      entryBytes + jsonBytes(json) + labelIndexBytes(object) + indexBytes(object, kind) + lookupBytes(object),
+      entryBytes +
+      jsonBytes(json) +
+      labelIndexBytes(object) +
+      indexBytes(object, kind) +
+      lookupBytes(object) +
+      summaryBytes,
     usedAs: serviceKey ?? key,
     selectedAs: needsReference(object, kind) ? labelKeys(object, kind) : undefined,
     served: undefined,
-    readiness: serviceKey === undefined ? undefined : sliceReadiness(object as EndpointSlice),
+    counts,
+    portsJson,
   };
   if (kind !== "Gslb") return demand;
   const served = servedBy(object);

@@ -8,7 +8,7 @@ export type BackendHealth = "healthy" | "unhealthy" | "notFound";
 export interface BackendState {
   readonly state: BackendHealth;
   readonly readyEndpoints: number;
-  /** Set if the Service is `notFound` only because the cache budget omits it, and it has no EndpointSlices. */
+  /** Set if the Service is `notFound` only because the cache budget omits it. */
   readonly isIgnored?: boolean;
   /** Set if only some of the endpoints are ready. Terminating ones are not counted. */
   readonly unreadyEndpoints?: number;

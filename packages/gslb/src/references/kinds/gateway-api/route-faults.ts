@@ -6,7 +6,6 @@ import type {
   RouteFilter,
   RouteRule,
 } from "../../../resources/gateway-api.ts";
-import { serviceObjects } from "../../../resources/object-kind.ts";
 import { joinMessages } from "../../../text/short-text.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { conditionText } from "./gateway-status.ts";
@@ -76,7 +75,7 @@ function isUnusable(
   if (!isService(backend)) return false;
   const { namespace = route.metadata.namespace ?? "", name, port } = backend;
   const target = { group: "", kind: "Service", namespace, name };
-  const service = reads.get(serviceObjects, objectKey(target));
+  const service = reads.backendService(objectKey(target));
   if (service === undefined) return true;
   const { type, ports = [] } = service.spec ?? {};
   if (namespace !== route.metadata.namespace && !isGranted(target)) return true;

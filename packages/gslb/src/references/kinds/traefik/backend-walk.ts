@@ -1,6 +1,5 @@
 import { objectKey, type KubeObject } from "@meridian/kube";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
-import { serviceObjects } from "../../../resources/object-kind.ts";
 import { traefikServiceObjects, type TraefikBackend } from "../../../resources/traefik.ts";
 import { failure, redirect, type Backend } from "../../backend.ts";
 import { findObject } from "../../find-object.ts";
@@ -34,7 +33,7 @@ export class BackendWalk {
         ...reference,
         namespace: reference.namespace || (owner.metadata.namespace ?? ""),
       }))
-      .filter((each) => isService(each) && this.#reads.get(serviceObjects, objectKey(each)) === undefined);
+      .filter((each) => isService(each) && this.#reads.backendService(objectKey(each)) === undefined);
     if (missing.length > 0) return missing.map(({ namespace, name }) => ({ is: "service", namespace, name }));
     // The weight of a single backend is ignored.
     const used = references.length === 1 ? references : references.filter(({ weight }) => weight !== 0);
