@@ -41,7 +41,7 @@ export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string
   const key = objectKey(object.metadata);
   const serviceKey = kind === "EndpointSlice" ? serviceKeyOf(object as EndpointSlice)?.[0] : undefined;
   const counts = serviceKey === undefined ? undefined : sliceCounts(object as EndpointSlice);
-  const portsJson = kind === "Service" ? servicePortsJson(object as Service) : undefined;
+  const portsJson = kind === "Service" ? servicePortsJson(object) : undefined;
   const summaryBytes =
     (counts === undefined ? 0 : countsBytes) + ((counts?.portsJson ?? portsJson)?.length ?? 0);
   const demand = {
