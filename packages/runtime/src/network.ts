@@ -136,7 +136,10 @@ export interface HttpServerOptions {
    * refused if all are busy. Default 4,096.
    */
   readonly connectionsMax?: number;
-  /** Maximum concurrent requests per connection. Exceeding it over HTTP/1.1 closes the connection. Default 1,000. */
+  /**
+   * Maximum open requests per connection. Over HTTP/1.1 they are handled one at a time, and exceeding the limit closes
+   * the connection. Default 1,000.
+   */
   readonly streamsMax?: number;
   /**
    * Limit on the memory of all open requests and their unsent responses, except streamed responses. Above it, the

@@ -42,7 +42,7 @@ export class HttpExchange {
   readonly #closed: Promise<void>;
   #resolveClosed!: () => void;
   #isClosed = false;
-  /** Resumes a streamed response that waits for its buffer to drain. */
+  /** Ends the wait for earlier responses, or for the buffer to drain. */
   #resume: (() => void) | undefined;
   /** Whether the complete response was passed to Node. Node's own flags also report a cancelled stream as finished. */
   #answered = false;
@@ -87,6 +87,7 @@ export class HttpExchange {
       const { rawHeaders, url = "" } = this.#request;
       this.#countBytes(rawHeaders.reduce((sum, text) => sum + text.length, exchangeBytes + url.length));
       const body = await readRequestBody(this.#request, this.#options, this.#countBytes);
+      await this.#pipelineTurn();
       // Handle one large body per iteration of the event loop, so that other requests do not wait for all of them.
       if (body.kind === "complete" && body.bytes.length > largeBodyBytes)
         await nodeClock.sleep(0, this.#abort.signal).catch(() => {});
@@ -98,6 +99,16 @@ export class HttpExchange {
       this.#break();
     }
     await this.#closed;
+  }
+
+  /** A pipelined request waits until the responses before it are sent, so that a connection buffers only one. */
+  #pipelineTurn(): Promise<void> | undefined {
+    const response = this.#response;
+    if (this.#isClosed || isHttp2(response) || response.socket !== null) return undefined;
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+      response.once("socket", () => resolve());
+    });
   }
 
   async #callHandler(body: Uint8Array): Promise<HttpResponse> {

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { Agent, request as requestTls } from "node:https";
 import { connect as connectHttp2, constants } from "node:http2";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 
 import { collect, toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import { silentLogger } from "../logger.ts";
-import { serveMetrics } from "../metrics-listener.ts";
+import { serveMetrics, type MetricsText } from "../metrics-listener.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
 import type { HttpClientOptions, HttpHandler, HttpServer, HttpServerOptions } from "../network.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
@@ -55,7 +55,7 @@ describe("the HTTPS server", () => {
   });
 
   it("closes a streamed body after a HEAD request over HTTP/2", async () => {
-    const { handler, closed } = endlessBodies(1);
+    const { handler, closed } = endlessBodies();
     await using server = await serve(handler, certificates.server);
     await using client = openClient(server, { caPem: certificates.caPem });
     assert.equal((await client.request({ method: "HEAD", target: "/" })).status, 200);
@@ -299,20 +299,18 @@ describe("the plain HTTP server", () => {
     assert.ok(events.indexOf("iteration") < events.lastIndexOf("request"), events.join());
   });
 
-  it("accepts 16 pipelined requests on the metrics port", async (context) => {
-    const ready = context.mock.fn(() => true);
-    await using server = await serveMetrics(
-      { network: { serveHttp: (options) => serveNodeHttp(options, silentLogger) } },
-      {
-        listen: { address: "127.0.0.1", port: 0 },
-        registry: { contentType: "", metrics: async () => "" },
-        ready,
-      },
-    );
-    const socket = connect(server.local.port, "127.0.0.1").on("error", () => {});
-    socket.resume().end("GET /readyz HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100));
-    await new Promise((resolve) => socket.once("close", resolve));
-    assert.equal(ready.mock.callCount(), 16);
+  it("accepts 16 pipelined requests on the metrics port", async () => {
+    await using server = await serveMetricsOf();
+    const probe = "GET /readyz HTTP/1.1\r\nhost: x\r\n\r\n";
+    const responsesTo = async (count: number): Promise<number> => {
+      const socket = send(server, probe.repeat(count - 1) + probe.replace("x", "x\r\nconnection: close"));
+      let text = "";
+      socket.on("data", (chunk) => (text += String(chunk)));
+      await closeOf(socket);
+      return text.split("200 OK").length - 1;
+    };
+    assert.equal(await responsesTo(16), 16);
+    assert.equal(await responsesTo(17), 0);
   });
 
   it("closes a connection that pipelines too many requests", async () => {
@@ -326,22 +324,20 @@ describe("the plain HTTP server", () => {
       { address: "127.0.0.1", port: 0, handler, bodyBytesMax: 10, streamsMax: 20 },
       silentLogger,
     );
-    const socket = connect(server.local.port, "127.0.0.1");
-    socket.on("error", () => {});
-    const closed = new Promise((resolve) => socket.once("close", resolve));
-    socket.resume().write("GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(5_000));
-    await closed;
-    assert.equal(underWay, 20);
+    await closeOf(send(server, "GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(5_000)).resume());
+    assert.equal(underWay, 1);
   });
 
-  it("closes the bodies of pipelined requests when the client disconnects", async () => {
-    const { handler, started, closed } = endlessBodies(3);
+  it("does not start a pipelined request before its turn, or after the client disconnects", async (context) => {
+    const bodies = endlessBodies();
+    const handler = context.mock.fn(bodies.handler);
     await using server = await serve(handler);
-    const socket = connect(server.local.port, "127.0.0.1");
-    socket.write("GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
-    await started;
+    const socket = send(server, "GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
+    await once(socket, "readable");
     socket.destroy();
-    await closed();
+    await bodies.closed();
+    await server[Symbol.asyncDispose]();
+    assert.equal(handler.mock.callCount(), 1);
   });
 
   it("logs a body that fails after the headers were sent", async (context) => {
@@ -371,16 +367,15 @@ describe("the plain HTTP server", () => {
   });
 });
 
-/** A handler whose bodies never end by themselves, with a way to wait until `count` of them have started or closed. */
-function endlessBodies(count: number): {
+/** A handler whose bodies never end by themselves, with a way to wait until all of them have closed. */
+function endlessBodies(): {
   readonly handler: HttpHandler;
-  readonly started: Promise<unknown>;
   readonly closed: () => Promise<unknown>;
 } {
   const events = new EventEmitter();
   let open = 0;
   async function* endless(): AsyncGenerator<Uint8Array> {
-    if (++open === count) events.emit("started");
+    open++;
     try {
       for (;;) yield new Uint8Array(64 * 1024);
     } finally {
@@ -389,7 +384,6 @@ function endlessBodies(count: number): {
   }
   return {
     handler: async () => ({ status: 200, headers: {}, body: endless() }),
-    started: once(events, "started"),
     closed: async () => open === 0 || once(events, "closed", { signal: AbortSignal.timeout(5_000) }),
   };
 }
@@ -409,6 +403,28 @@ function serve(
 ): Promise<HttpServer> {
   const options = { address: "127.0.0.1", port: 0, bodyBytesMax: 1_000, handler, ...limits };
   return serveNodeHttp({ ...options, tls }, silentLogger);
+}
+
+function serveMetricsOf(registry: Partial<MetricsText> = {}): Promise<HttpServer> {
+  return serveMetrics(
+    { network: { serveHttp: (options) => serveNodeHttp(options, silentLogger) } },
+    {
+      listen: { address: "127.0.0.1", port: 0 },
+      registry: { contentType: "", metrics: async () => "", ...registry },
+      ready: () => true,
+    },
+  );
+}
+
+/** Sends text on a new connection, without reading the response. */
+function send({ local }: HttpServer, text: string): Socket {
+  const socket = connect(local.port, local.address).on("error", () => {});
+  socket.write(text);
+  return socket;
+}
+
+function closeOf(socket: Socket): Promise<unknown> {
+  return new Promise((resolve) => socket.once("close", resolve));
 }
 
 function openClient({ local }: HttpServer, tls?: HttpClientOptions["tls"]): NodeHttpClient {
