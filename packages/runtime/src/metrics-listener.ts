@@ -42,6 +42,8 @@ export function serveMetrics(
     handler: metricsHandler(options),
     bodyBytesMax: 1024,
     connectionsMax: 64,
+    // Leaves room for probes, and limits the scrapes that take memory and time slices.
+    busyConnectionsMax: 16,
     streamsMax: 16,
   });
 }

@@ -137,6 +137,11 @@ export interface HttpServerOptions {
    */
   readonly connectionsMax?: number;
   /**
+   * Maximum number of connections with open requests. One more resets the one that has made no progress for longest, so
+   * do not set it for a server with watches. If it is below `connectionsMax`, no connection is refused. Default: none.
+   */
+  readonly busyConnectionsMax?: number;
+  /**
    * Maximum open requests per connection. Over HTTP/1.1 they are handled one at a time, and exceeding the limit closes
    * the connection. Default 1,000.
    */

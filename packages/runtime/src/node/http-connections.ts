@@ -1,6 +1,9 @@
 import type { Socket } from "node:net";
 import type { Endpoint } from "../endpoint.ts";
 import type { Logger } from "../logger.ts";
+import type { HttpServerOptions } from "../network.ts";
+
+type Limits = Required<Pick<HttpServerOptions, "connectionsMax" | "busyConnectionsMax" | "bufferedBytesMax">>;
 
 interface Connection {
   readonly socket: Socket;
@@ -9,29 +12,24 @@ interface Connection {
   bufferedBytes: number;
 }
 
-/**
- * Limits the connections of an HTTP server. At the limit, a new connection evicts the one that has been idle longest,
- * or is refused if all are busy. If their buffers exceed the limit, the connection that holds the most is closed.
- */
+/** Limits the connections of an HTTP server and their buffers, as described in `HttpServerOptions`. */
 export class HttpConnections {
-  readonly #max: number;
+  readonly #limits: Limits;
   /**
    * Least recently used first. Keyed by remote address and port, because with TLS a request's socket is not the accepted
    * socket object.
    */
   readonly #connections = new Map<string, Connection>();
-  readonly #bufferedBytesMax: number;
   readonly #log: Logger;
   #bufferedBytes = 0;
 
-  constructor(max: number, bufferedBytesMax: number, log: Logger) {
-    this.#max = max;
-    this.#bufferedBytesMax = bufferedBytesMax;
+  constructor(limits: Limits, log: Logger) {
+    this.#limits = limits;
     this.#log = log;
   }
 
   add(socket: Socket): void {
-    if (this.#connections.size >= this.#max && !this.#evictIdle()) {
+    if (this.#connections.size >= this.#limits.connectionsMax && !this.#evictIdle()) {
       socket.destroy();
       return;
     }
@@ -54,16 +52,26 @@ export class HttpConnections {
 
   /** Registers an exchange, whose `onClose` is called if the connection closes. Call the returned function when it ends. */
   use(client: Endpoint, onClose: () => void): () => void {
-    const key = keyOf(client);
-    const connection = this.#connections.get(key);
+    const connection = this.#connections.get(keyOf(client));
     if (connection === undefined) return () => {};
     connection.exchanges.add(onClose);
+    if (connection.exchanges.size === 1) {
+      this.touch(client);
+      this.#limitBusy();
+    }
     return () => {
       connection.exchanges.delete(onClose);
-      if (this.#connections.get(key) !== connection) return;
-      this.#connections.delete(key);
-      this.#connections.set(key, connection);
+      this.touch(client);
     };
+  }
+
+  /** Records progress on a connection, which makes it the last to be evicted. */
+  touch(client: Endpoint): void {
+    const key = keyOf(client);
+    const connection = this.#connections.get(key);
+    if (connection === undefined) return;
+    this.#connections.delete(key);
+    this.#connections.set(key, connection);
   }
 
   /** Returns a function that adds to the buffered bytes of a connection. A negative number releases them. */
@@ -72,13 +80,13 @@ export class HttpConnections {
     return (bytes) => {
       if (connection === undefined || connection.socket.destroyed) return;
       this.#addBytes(connection, bytes);
-      if (this.#bufferedBytes <= this.#bufferedBytesMax) return;
+      if (this.#bufferedBytes <= this.#limits.bufferedBytesMax) return;
       let largest = connection;
       for (const each of this.#connections.values())
         if (each.bufferedBytes > largest.bufferedBytes) largest = each;
       this.#log.warn("http buffers are full; closing the connection that holds the most", {
         client: remoteOf(largest.socket).address,
-        limitBytes: this.#bufferedBytesMax,
+        limitBytes: this.#limits.bufferedBytesMax,
       });
       this.#addBytes(largest, -largest.bufferedBytes);
       largest.socket.destroy();
@@ -92,6 +100,18 @@ export class HttpConnections {
   #addBytes(connection: Connection, bytes: number): void {
     connection.bufferedBytes += bytes;
     this.#bufferedBytes += bytes;
+  }
+
+  #limitBusy(): void {
+    const { busyConnectionsMax } = this.#limits;
+    if (this.#connections.size <= busyConnectionsMax) return;
+    const busy = [...this.#connections].filter(([, { exchanges }]) => exchanges.size > 0);
+    for (const [key, { socket }] of busy.slice(0, -busyConnectionsMax)) {
+      this.#connections.delete(key);
+      // A reset also frees the unsent data in the kernel, but fails during a shutdown of the socket.
+      if (socket.writable) socket.resetAndDestroy();
+      else socket.destroy();
+    }
   }
 
   #evictIdle(): boolean {

@@ -24,6 +24,8 @@ export interface ExchangeOptions {
   readonly peer: Peer;
   /** Called with each change of the memory that the exchange holds. */
   readonly onBuffered: (bytes: number) => void;
+  /** Called when the client is ready for more of a streamed response. */
+  readonly onProgress: () => void;
   readonly log: Logger;
 }
 
@@ -185,6 +187,7 @@ export class HttpExchange {
       if (next.done === true) break;
       if (next.value.length > 0 && !writeChunk(this.#response, next.value)) await this.#drained();
       if (this.#isClosed) return;
+      this.#options.onProgress();
     }
     this.#answered = true;
     this.#response.end();

@@ -313,6 +313,42 @@ describe("the plain HTTP server", () => {
     assert.equal(await responsesTo(17), 0);
   });
 
+  // The server's first bytes show that it has read the request.
+  for (const [name, text, event] of [
+    ["stalled scrapes", "GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n", "data"],
+    [
+      "incomplete bodies",
+      "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\nexpect: 100-continue\r\n\r\n",
+      "data",
+    ],
+    ["incomplete headers", "GET /metrics HT", "connect"],
+  ] as const)
+    it(`serves probes and a scrape on the metrics port beside 100 ${name}`, async () => {
+      const events = new EventEmitter().setMaxListeners(0);
+      let scrapes = 0;
+      async function* parts(): AsyncGenerator<string> {
+        // Only the first scrape makes progress.
+        const event = scrapes++ === 0 ? "part" : "never";
+        for (let index = 0; index < 100; index++) {
+          await once(events, event);
+          yield "x";
+        }
+      }
+      await using server = await serveMetricsOf({ parts: async () => parts() });
+      await using client = openClient(server);
+      const scrape = collect((await client.request({ method: "GET", target: "/metrics" })).body);
+      const sockets: Socket[] = [];
+      for (let index = 0; index < 100; index++) {
+        sockets.push(send(server, text));
+        await once(sockets.at(-1)!, event);
+        const probe = send(server, "GET /healthz HTTP/1.0\r\n\r\n");
+        assert.match(toText(await collect(probe)), /^HTTP\/1.1 200/);
+        events.emit("part");
+      }
+      for (const socket of sockets) socket.destroy();
+      assert.equal((await scrape).length, 100);
+    });
+
   it("closes a connection that pipelines too many requests", async () => {
     let underWay = 0;
     const handler: HttpHandler = async ({ signal }) => {

@@ -69,8 +69,11 @@ class NodeHttpServer {
     this.#log = log;
     this.server = options.tls === undefined ? this.#createPlain() : this.#createSecure(options.tls);
     this.#connections = new HttpConnections(
-      options.connectionsMax ?? connectionsMax,
-      options.bufferedBytesMax ?? Math.max(bufferedBytesMax, 4 * options.bodyBytesMax),
+      {
+        connectionsMax: options.connectionsMax ?? connectionsMax,
+        busyConnectionsMax: options.busyConnectionsMax ?? Infinity,
+        bufferedBytesMax: options.bufferedBytesMax ?? Math.max(bufferedBytesMax, 4 * options.bodyBytesMax),
+      },
       log,
     );
     this.server.on("connection", (socket: Socket) => {
@@ -158,6 +161,7 @@ class NodeHttpServer {
       requestMs: this.#options.requestMs ?? requestMs,
       peer,
       onBuffered: this.#connections.bufferCounter(peer.client),
+      onProgress: () => this.#connections.touch(peer.client),
       log: this.#log,
     });
     this.#exchanges.add(exchange);
