@@ -21,10 +21,15 @@ export interface Selection {
   readonly name?: string | undefined;
 }
 
+/** Each term is evaluated for every object. The values of `in` and `notin` cost little, and do not count. */
+const termsMax = 256;
+
 /** Reads `labelSelector` and `fieldSelector`. @throws StatusError 400. */
 export function parseSelection(resource: ServedResource, query: URLSearchParams): Selection {
   const labels = parseLabelSelector(query.get("labelSelector") ?? "");
   const fields = parseFieldSelector(query.get("fieldSelector") ?? "");
+  if (labels.requirements.length + fields.requirements.length > termsMax)
+    throw badRequest(`labelSelector and fieldSelector must have at most ${termsMax} terms in total`);
   for (const { field } of fields.requirements) checkFieldLabel(resource, field);
   const name = fields.requirements.find(
     ({ field, operator }) => field === "metadata.name" && operator === "=",

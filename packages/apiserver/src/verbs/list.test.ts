@@ -253,3 +253,21 @@ test("a streamed list has the objects that were created, also from a server that
     assert.deepEqual((await server.get(configMapsPath)).body["items"], created);
   }
 });
+
+test("selectors have at most 256 terms in total, however many values those have", async () => {
+  await using api = await apiWith(["a"]);
+  const repeated = (count: number, text: string): string =>
+    Array.from({ length: count }, (_, index) => `${text}${index}`).join();
+  const target = (labels: number, fields: number): string =>
+    `${configMapsPath}?labelSelector=${repeated(labels, "!k")}&fieldSelector=${repeated(fields, "metadata.name!=n")}`;
+  for (const accepted of [
+    target(200, 56),
+    `${configMapsPath}?labelSelector=k+notin+(${repeated(3_000, "v")})`,
+  ])
+    assert.deepEqual(namesOf((await api.get(accepted)).body), ["a"]);
+  for (const refused of [target(257, 0), target(0, 257), target(200, 57)]) {
+    assert.match((await api.get(refused)).body["message"]!, /at most 256 terms/);
+    assert.equal((await api.send("GET", `${refused}&watch=1`)).status, 400);
+    assert.equal((await api.delete(refused)).status, 400);
+  }
+});
