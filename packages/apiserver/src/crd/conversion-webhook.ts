@@ -5,15 +5,17 @@ import {
   isJsonArray,
   isJsonObject,
   type JsonObject,
+  tooManyRequests,
   validateLabels,
 } from "@meridian/kube";
-import { messageOf, type Random } from "@meridian/runtime";
+import { type Clock, messageOf } from "@meridian/runtime";
 import {
   responseOf,
   reviewVersionOf,
   type WebhookClient,
   type WebhookClientConfig,
 } from "../admission/webhook-client.ts";
+import type { ApiContext } from "../context/api-context.ts";
 import { parseMetadata } from "../decoding/decode-object.ts";
 import { type ApiObject, asObject, type ConvertObjects } from "../resource/definition.ts";
 
@@ -24,16 +26,22 @@ interface ConversionWebhook {
 
 const timeoutSeconds = 30;
 const responseBytesMax = 256 * 1024 * 1024;
+/** Per CRD, so that a hanging webhook delays no other. Small calls have their own limit and do not wait for lists. */
+const callsMax = { small: 64, large: 2 };
+const smallBytesMax = 256 * 1024;
 
 /** Returns a function that calls the CRD's conversion webhook, or `undefined` if its strategy is `None`. */
 export function webhookConversion(
   crd: CustomResourceDefinition,
-  { client, random }: { readonly client: WebhookClient; readonly random: Random },
+  client: WebhookClient,
+  { closing, runtime: { clock, random } }: ApiContext,
 ): ConvertObjects | undefined {
   const { conversion, names } = crd.spec;
   if (conversion?.strategy !== "Webhook") return undefined;
   const { clientConfig, conversionReviewVersions } = conversion.webhook as unknown as ConversionWebhook;
-  return async (objects, desiredAPIVersion) => {
+  const small = new CallQueue(clock, callsMax.small);
+  const large = new CallQueue(clock, callsMax.large);
+  const call = async (objects: readonly ApiObject[], desiredAPIVersion: string): Promise<ApiObject[]> => {
     const review = {
       kind: "ConversionReview",
       apiVersion: `apiextensions.k8s.io/${reviewVersionOf(conversionReviewVersions)}`,
@@ -53,6 +61,50 @@ export function webhookConversion(
       );
     }
   };
+  return (load, apiVersion, storedBytes = 0) =>
+    (storedBytes > smallBytesMax ? large : small).run(() => {
+      closing.throwIfAborted();
+      return call(load(), apiVersion);
+    });
+}
+
+/** Limits concurrent calls. The others wait in order, up to the timeout of a call. */
+class CallQueue {
+  readonly #clock: Clock;
+  readonly #waiting = new Set<() => void>();
+  #free: number;
+
+  constructor(clock: Clock, limit: number) {
+    this.#clock = clock;
+    this.#free = limit;
+  }
+
+  async run<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free--;
+    else await this.#wait();
+    try {
+      return await call();
+    } finally {
+      const [next] = this.#waiting;
+      if (next === undefined) this.#free++;
+      else next();
+    }
+  }
+
+  #wait(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const start = (): void => {
+        this.#waiting.delete(start);
+        cancelTimeout();
+        resolve();
+      };
+      const cancelTimeout = this.#clock.after(timeoutSeconds * 1_000, () => {
+        this.#waiting.delete(start);
+        reject(tooManyRequests("too many requests are waiting for the conversion webhook", 1));
+      });
+      this.#waiting.add(start);
+    });
+  }
 }
 
 function convertedObjectsOf({ convertedObjects = [], result }: JsonObject): readonly unknown[] {

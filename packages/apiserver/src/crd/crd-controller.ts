@@ -145,10 +145,7 @@ class CrdController {
     )
       return;
     try {
-      const convert = webhookConversion(crd, {
-        client: this.#webhooks,
-        random: this.#context.runtime.random,
-      });
+      const convert = webhookConversion(crd, this.#webhooks, this.#context);
       this.#context.registry.set({ ...definitionOfCrd(crd, { terminating }), convert });
       this.#served.set(name, { spec: crd.spec, terminating });
     } catch (error) {

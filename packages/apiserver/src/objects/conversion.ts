@@ -12,28 +12,33 @@ import {
 import type { StorageEvent, StoredRecord } from "../storage/storage.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
-/** Returns the records with their values in the resource's version. Calls the webhook at most once. @throws StatusError 500. */
+/** Returns the records with their values in the resource's version. Calls the webhook at most once. @throws StatusError 429, 500. */
 export async function convertRecords(
   resource: ServedResource,
   records: readonly StoredRecord[],
 ): Promise<readonly StoredRecord[]> {
   const { definition } = resource;
   const apiVersion = servedApiVersion(resource);
-  const foreign = new Map<StoredRecord, ApiObject>();
-  for (const record of records) {
-    const stored = parse(record);
-    if (stored.apiVersion === apiVersion) continue;
-    const metadata = { ...stored.metadata, resourceVersion: resourceVersionOf(record.modRevision) };
-    foreign.set(record, normalized(definition, { ...stored, metadata }));
-  }
-  if (foreign.size === 0 || definition.convert === undefined) return records;
-  const converted = (await definition.convert([...foreign.values()], apiVersion)).values();
+  // Reads in the stored version never wait for the webhook.
+  if (definition.convert === undefined || records.every((record) => parse(record).apiVersion === apiVersion))
+    return records;
+  const foreign = new Set<StoredRecord>();
+  const load = (): ApiObject[] =>
+    records.flatMap((record) => {
+      const stored = parse(record);
+      if (stored.apiVersion === apiVersion) return [];
+      foreign.add(record);
+      const metadata = { ...stored.metadata, resourceVersion: resourceVersionOf(record.modRevision) };
+      return [normalized(definition, { ...stored, metadata })];
+    });
+  const storedBytes = records.reduce((sum, { value }) => sum + value.length, 0);
+  const converted = (await definition.convert(load, apiVersion, storedBytes)).values();
   return records.map((record) =>
     foreign.has(record) ? { ...record, value: Buffer.from(encodeJson(converted.next().value)) } : record,
   );
 }
 
-/** Converts the records of a batch of events. @throws StatusError 500. */
+/** Converts the records of a batch of events. @throws StatusError 429, 500. */
 export async function convertEvents(
   resource: ServedResource,
   events: readonly StorageEvent[],
@@ -52,12 +57,13 @@ export async function convertEvents(
   );
 }
 
-/** Converts one object to the resource's version. @throws StatusError 500. */
+/** Converts one object to the resource's version. @throws StatusError 429, 500. */
 export async function convertObject(to: ServedResource, object: ApiObject): Promise<ApiObject> {
   const { definition } = to;
   const apiVersion = servedApiVersion(to);
   if (object.apiVersion === apiVersion) return object;
-  const [converted = { ...object, apiVersion }] = (await definition.convert?.([object], apiVersion)) ?? [];
+  const [converted = { ...object, apiVersion }] =
+    (await definition.convert?.(() => [object], apiVersion)) ?? [];
   return normalized(definition, converted);
 }
 

@@ -36,9 +36,11 @@ export interface ResourceDefinition {
   readonly rules: ResourceRules;
 }
 
+/** `load` is called when the conversion starts, so one that waits holds no decoded objects. */
 export type ConvertObjects = (
-  objects: readonly ApiObject[],
+  load: () => readonly ApiObject[],
   apiVersion: string,
+  storedBytes?: number,
 ) => Promise<readonly ApiObject[]>;
 
 export interface ResourceVersion {
