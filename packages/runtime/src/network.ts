@@ -133,11 +133,11 @@ export interface HttpServerOptions {
   readonly bodyBytesMax: number;
   /**
    * Maximum number of open connections. At the limit, a new connection evicts the one that has been idle longest, or is
-   * refused if all are busy. Default 4,096.
+   * refused if all are busy. A connection is busy from a complete request to the end of its response. Default 4,096.
    */
   readonly connectionsMax?: number;
   /**
-   * Maximum number of connections with open requests. One more resets the one that has made no progress for longest, so
+   * Maximum number of busy connections. One more resets the one that has made no progress for longest, so
    * do not set it for a server with watches. If it is below `connectionsMax`, no connection is refused. Default: none.
    */
   readonly busyConnectionsMax?: number;

@@ -9,6 +9,8 @@ interface Connection {
   readonly socket: Socket;
   /** The close callback of each exchange in flight. */
   readonly exchanges: Set<() => void>;
+  /** The exchanges whose handler was called. Without any, the connection is idle, even if a request is arriving. */
+  readonly handled: Set<() => void>;
   bufferedBytes: number;
 }
 
@@ -34,7 +36,7 @@ export class HttpConnections {
       return;
     }
     const key = keyOf(remoteOf(socket));
-    const connection = { socket, exchanges: new Set<() => void>(), bufferedBytes: 0 };
+    const connection: Connection = { socket, exchanges: new Set(), handled: new Set(), bufferedBytes: 0 };
     this.#connections.set(key, connection);
     socket.once("close", () => {
       this.#addBytes(connection, -connection.bufferedBytes);
@@ -55,14 +57,19 @@ export class HttpConnections {
     const connection = this.#connections.get(keyOf(client));
     if (connection === undefined) return () => {};
     connection.exchanges.add(onClose);
-    if (connection.exchanges.size === 1) {
-      this.touch(client);
-      this.#limitBusy();
-    }
+    this.touch(client);
     return () => {
       connection.exchanges.delete(onClose);
+      connection.handled.delete(onClose);
       this.touch(client);
     };
+  }
+
+  /** Marks a connection as busy until the exchange ends, and enforces `busyConnectionsMax`. */
+  markBusy(client: Endpoint, onClose: () => void): void {
+    this.#connections.get(keyOf(client))?.handled.add(onClose);
+    this.touch(client);
+    this.#limitBusy();
   }
 
   /** Records progress on a connection, which makes it the last to be evicted. */
@@ -105,7 +112,7 @@ export class HttpConnections {
   #limitBusy(): void {
     const { busyConnectionsMax } = this.#limits;
     if (this.#connections.size <= busyConnectionsMax) return;
-    const busy = [...this.#connections].filter(([, { exchanges }]) => exchanges.size > 0);
+    const busy = [...this.#connections].filter(([, { handled }]) => handled.size > 0);
     for (const [key, { socket }] of busy.slice(0, -busyConnectionsMax)) {
       this.#connections.delete(key);
       // A reset also frees the unsent data in the kernel, but fails during a shutdown of the socket.
@@ -115,8 +122,8 @@ export class HttpConnections {
   }
 
   #evictIdle(): boolean {
-    for (const [key, { socket, exchanges }] of this.#connections) {
-      if (exchanges.size > 0) continue;
+    for (const [key, { socket, handled }] of this.#connections) {
+      if (handled.size > 0) continue;
       this.#connections.delete(key);
       socket.destroy();
       return true;

@@ -349,6 +349,16 @@ describe("the plain HTTP server", () => {
       assert.equal((await scrape).length, 100);
     });
 
+  it("evicts a connection with an incomplete body rather than refuse a new one", async () => {
+    await using server = await serve(whoAmI, undefined, { connectionsMax: 1 });
+    const stalled = send(
+      server,
+      "POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\nexpect: 100-continue\r\n\r\n",
+    );
+    await once(stalled, "data");
+    assert.match(toText(await collect(send(server, "GET / HTTP/1.0\r\n\r\n"))), /^HTTP\/1.1 200/);
+  });
+
   it("closes a connection that pipelines too many requests", async () => {
     let underWay = 0;
     const handler: HttpHandler = async ({ signal }) => {

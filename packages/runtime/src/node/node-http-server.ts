@@ -155,8 +155,11 @@ class NodeHttpServer {
       request.socket.destroy();
       return;
     }
-    const exchange = new HttpExchange(request, response, {
-      handler: this.#options.handler,
+    const exchange: HttpExchange = new HttpExchange(request, response, {
+      handler: (complete) => {
+        this.#connections.markBusy(peer.client, exchange.onClose);
+        return this.#options.handler(complete);
+      },
       bodyBytesMax: this.#options.bodyBytesMax,
       requestMs: this.#options.requestMs ?? requestMs,
       peer,
