@@ -14,6 +14,7 @@ import { peakBytes, reopenedBytes, storedBytes } from "./delta-cost.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
 import { mebibytes, type TransferMemory, type ZoneMemory } from "./transfer-memory.ts";
+import { ZoneCompactor } from "./zone-compactor.ts";
 import { sameAddress } from "./transfer-policy.ts";
 import type { Primary } from "./transfer-exchange.ts";
 import { applyDeltas } from "./transferred-sets.ts";
@@ -66,8 +67,6 @@ const firstRetryMaxMs = 60_000;
 /** Backoff for a primary whose zone was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
-/** Compact early, because the copy must still fit beside the zone. */
-const compactFreeShare = 1 / 8;
 
 const placeholderSoa: ZoneSoa = {
   mname: ".",
@@ -107,6 +106,7 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #log: Logger;
   readonly #copy: ZoneSaver | undefined;
   readonly #memory: ZoneMemory | undefined;
+  readonly #compactor: ZoneCompactor;
   readonly #oversized = new Map<Primary, Oversized>();
   readonly #stop = new AbortController();
   readonly #notified = new Set<Primary>();
@@ -114,8 +114,6 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #hasRecords = false;
-  /** The freed blocks that building the zone leaves, as its hash table grows. Compaction cannot reclaim them. */
-  #builtFreeBytes = 0;
   #problem: string | undefined;
   #checks = 0;
   #transfers = 0;
@@ -134,6 +132,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#log = runtime.log.child({ zone: origin });
     this.#dueMs = runtime.clock.monotonicMs();
     this.zone = emptyZone(origin, placeholderSoa, options.hashSeed);
+    this.#compactor = new ZoneCompactor(this.zone);
     this.#memory = options.memory?.open(() => this.zone.tree.usedOctets);
     this.#copy =
       options.copyFolder === undefined
@@ -222,7 +221,7 @@ export class SecondaryZone implements AsyncDisposable {
           ...notifiers,
           ...this.#options.primaries.filter((primary) => !notifiers.includes(primary)),
         ]);
-        await this.#compact();
+        await this.#compactor.compactIfSparse(clock, this.#memory);
       } catch (error) {
         if (signal.aborted) return;
         // #check should not throw, but a bug there must not stop future refreshes.
@@ -392,32 +391,8 @@ export class SecondaryZone implements AsyncDisposable {
       if (!(error instanceof DnsError) || usedOctets < 2 ** 20) throw error;
       throw new DnsError(
         "TooLarge",
-        `${error.message}. A transfer must fit beside the served version, which takes ${mebibytes(usedOctets)} MiB, including ${mebibytes(this.#reclaimableBytes)} MiB freed by earlier changes. To free the served version, delete the zone's files in copyFolder and restart`,
+        `${error.message}. A transfer must fit beside the served version, which takes ${mebibytes(usedOctets)} MiB, including ${mebibytes(this.#compactor.reclaimableBytes)} MiB freed by earlier changes. To free the served version, delete the zone's files in copyFolder and restart`,
       );
-    }
-  }
-
-  get #reclaimableBytes(): number {
-    return Math.max(0, this.zone.tree.freeOctets - this.#builtFreeBytes);
-  }
-
-  /** Reclaims the blocks that changes have freed, which only records of the same size can reuse. */
-  async #compact(): Promise<void> {
-    const { tree } = this.zone;
-    const freeShare = compactFreeShare + this.#builtFreeBytes / tree.usedOctets;
-    if (!tree.isSparse(freeShare)) return;
-    const copyBytes = tree.usedOctets - this.#reclaimableBytes;
-    try {
-      // Checked first, because a failed `hold` causes a garbage collection.
-      this.#memory?.checkGrowth(copyBytes);
-      this.#memory?.hold(copyBytes);
-      await new WorkSlices(this.#runtime.clock).finish(this.zone.compactInSteps(freeShare));
-      this.#builtFreeBytes = this.zone.tree.freeOctets;
-    } catch (error) {
-      // Without room for the copy, the zone stays as it is.
-      if (!(error instanceof DnsError)) throw error;
-    } finally {
-      this.#memory?.release();
     }
   }
 
@@ -430,7 +405,7 @@ export class SecondaryZone implements AsyncDisposable {
     // A difference from the released records would be a wrong IXFR for downstream secondaries.
     const swap = this.#at === "expired";
     const loaded = loader.end();
-    this.#builtFreeBytes = loaded.tree.freeOctets;
+    this.#compactor.builtFreeBytes = loaded.tree.freeOctets;
     await this.zone.adopt(loaded, new WorkSlices(this.#runtime.clock), { swap });
     this.#hasRecords = true;
   }

@@ -6,7 +6,7 @@ import test from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { loadZone } from "../testdata/case-zone.ts";
-import { add, dataOf, openFixture, rcode } from "../testdata/update-fixture.ts";
+import { add, dataOf, openFixture, rcode, type UpdateFixture } from "../testdata/update-fixture.ts";
 import { TransferMemory } from "../transfer/transfer-memory.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
@@ -66,6 +66,42 @@ test("deleted names make room, however often they are replaced, and other zones 
   }
   memory.open(() => limitBytes / 4);
   assert.equal(await addName(next), rcode.refused);
+});
+
+/** Replaces the records of `count` names with shorter ones in each round. Returns the first error code. */
+async function shrink({ update }: UpdateFixture, count: number, rounds: number): Promise<number> {
+  for (let round = 0; round < rounds; round++) {
+    const data = `${txt(3)} "${"x".repeat(240 - 16 * round)}"`;
+    for (let first = 0; first < count; first += 50) {
+      const names = Array.from({ length: 50 }, (_, at) => `h${first + at}.u.test`);
+      const code = await update(...names.flatMap((name) => [remove(name), add(name, "TXT", data)]));
+      if (code !== rcode.noError) return code;
+    }
+  }
+  return rcode.noError;
+}
+
+test("a zone whose records keep changing size is compacted, and its old memory is released", async () => {
+  let releasedBytes = 0;
+  const onRelease = (bytes: number): void => void (releasedBytes += bytes);
+  const memory = new TransferMemory({ limitBytes: () => 10 * 2 ** 20, remedy: "", onRelease });
+  const fixture = await openFixture({ text, memory });
+  const { tree } = fixture.zone;
+  assert.equal(await shrink(fixture, 1_000, 7), rcode.noError);
+  assert.ok(fixture.zone.tree.usedOctets < 4 * 2 ** 20, `${fixture.zone.tree.usedOctets}`);
+  assert.ok(releasedBytes > 0.95 * tree.usedOctets, `${releasedBytes}`);
+  assert.equal(fixture.zone.nameCount, 1_003);
+});
+
+test("a zone without room for compaction stops growing from smaller records, but accepts deletions", async () => {
+  const fixture = await openFixture({ text, memory: limit(limitBytes) });
+  const { zone, update } = fixture;
+  assert.equal(await shrink(fixture, 100, 10), rcode.refused);
+  assert.ok(zone.tree.usedOctets <= limitBytes, `${zone.tree.usedOctets}`);
+  const names = Array.from({ length: 50 }, (_, at) => `h${at}.u.test`);
+  const sameSize = (name: string) => add(name, "TXT", dataOf(zone, name, "TXT")[0]!.replace("x", "y"));
+  assert.equal(await update(...names.flatMap((name) => [remove(name), sameSize(name)])), rcode.noError);
+  assert.equal(await update(...names.map(remove)), rcode.noError);
 });
 
 test("a large entry stops taking room once its records are deleted", async () => {

@@ -5,6 +5,7 @@ import { foldName, nameToText } from "../name/name.ts";
 import type { RequestHandler, RequestSignature, VerifiedRequest } from "../server/dns-request.ts";
 import { composeEmptyAnswer, readRequestHead } from "../server/request-head.ts";
 import type { TransferMemory, ZoneMemory } from "../transfer/transfer-memory.ts";
+import { ZoneCompactor } from "../transfer/zone-compactor.ts";
 import { isNewerSerial, nextSerial } from "../zone/serial.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { PreparedChanges, Zone } from "../zone/zone.ts";
@@ -52,6 +53,7 @@ interface Target {
   readonly journal: UpdateJournal;
   readonly seen: ReplayCache;
   readonly memory: ZoneMemory | undefined;
+  readonly compactor: ZoneCompactor;
   policy: UpdatePolicy;
   /** The tail of the queue that serializes this zone's updates. */
   last: Promise<unknown>;
@@ -129,6 +131,7 @@ export class UpdateServer implements AsyncDisposable {
         `zone ${zone.origin} is pre-signed, and updates would invalidate its signatures; send updates to the server that signs it`,
       );
     const policy = new UpdatePolicy(zone.origin, rules);
+    const compactor = new ZoneCompactor(zone);
     const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
     const seen = new ReplayCache(this.#runtime.clock, known);
     const memory = this.#memory?.open(() => zone.tree.usedOctets + journal.usedBytes);
@@ -137,6 +140,7 @@ export class UpdateServer implements AsyncDisposable {
       journal,
       seen,
       memory,
+      compactor,
       policy,
       last: Promise.resolve(),
       waiting: 0,
@@ -269,7 +273,7 @@ export class UpdateServer implements AsyncDisposable {
 
   /** Returns the change to apply, or the response code if the update changes nothing. */
   #draft(
-    { zone, policy, memory, journal }: Target,
+    { zone, policy, memory, compactor, journal }: Target,
     { update, key, onRefused }: SignedUpdate,
   ): PreparedChange | number {
     const draft = new ZoneDraft(zone);
@@ -296,7 +300,7 @@ export class UpdateServer implements AsyncDisposable {
       return rcode.refused;
     }
     try {
-      if (memory !== undefined) checkGrowth(zone, prepared, memory);
+      if (memory !== undefined) checkGrowth(prepared, { zone, memory, compactor });
     } catch (error) {
       onRefused("the update would make the zone too large", { problem: dnsErrorText(error) });
       journal.reclaim();
@@ -306,10 +310,11 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   /** A failed compaction is only logged, because the updates are already durable. */
-  async #compact({ journal, zone, seen }: Target): Promise<void> {
+  async #compact({ journal, zone, seen, memory, compactor }: Target): Promise<void> {
+    const { clock } = this.#runtime;
     try {
-      const slices = new WorkSlices(this.#runtime.clock);
-      await journal.compactIfLarge({ slices, seen: seen.known() });
+      await compactor.compactIfSparse(clock, memory);
+      await journal.compactIfLarge({ slices: new WorkSlices(clock), seen: seen.known() });
     } catch (error) {
       this.#runtime.log.warn("failed to compact the update journal; retrying after the next update", {
         error,

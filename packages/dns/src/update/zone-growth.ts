@@ -1,27 +1,53 @@
+import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { typeNs, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, type Name } from "../name/name.ts";
-import type { ZoneMemory } from "../transfer/transfer-memory.ts";
+import { mebibytes, type ZoneMemory } from "../transfer/transfer-memory.ts";
+import { compactFreeShare, type ZoneCompactor } from "../transfer/zone-compactor.ts";
 import { wireSetsIn, wireSetsOf } from "../zone/tree-sets.ts";
 import type { WireSet } from "../zone/wire-set.ts";
 import type { PreparedChanges, Zone } from "../zone/zone.ts";
 
-/** @throws DnsError `TooLarge` if the changes grow the zone, and it would then exceed its share of the memory */
-export function checkGrowth(zone: Zone, { contents }: PreparedChanges, memory: ZoneMemory): void {
+/** The size of an empty zone's memory, so less is not worth a refusal. */
+const reclaimableBytesMin = 16 * 1024;
+
+/** @throws DnsError `TooLarge` if the changes need more memory, and the zone would then exceed its share */
+export function checkGrowth(
+  { contents }: PreparedChanges,
+  {
+    zone,
+    memory,
+    compactor,
+  }: { readonly zone: Zone; readonly memory: ZoneMemory; readonly compactor: ZoneCompactor },
+): void {
   const { tree, apexExtraTypes } = zone;
   const isGiven = ({ type }: WireSet): boolean =>
     type !== typeSoa && type !== typeNs && !apexExtraTypes.has(type);
   let [oldBytes, newBytes] = [0, 0];
+  /** For each size of an owner, how many more the zone will have. */
+  const added = new Map<number, number>();
   for (const { name, words } of contents) {
     const sets = wireSetsOf(tree, name);
-    const before = equalNames(name, tree.origin) ? sets.filter(isGiven) : sets;
-    oldBytes += bytesOf(name, before);
-    newBytes += bytesOf(name, wireSetsIn(words, tree.origin));
+    const before = bytesOf(name, equalNames(name, tree.origin) ? sets.filter(isGiven) : sets);
+    const after = bytesOf(name, wireSetsIn(words, tree.origin));
+    oldBytes += before;
+    newBytes += after;
+    added.set(before, (added.get(before) ?? 0) - 1).set(after, (added.get(after) ?? 0) + 1);
   }
-  if (newBytes <= oldBytes) return;
-  // Deleting records must make room. But a freed block is reused only at the same size, so not all of them count.
+  // A freed block is reused only at the same size, so smaller records also take more memory until a compaction.
+  const { reclaimableBytes } = compactor;
+  const isSparse = reclaimableBytes > Math.max(reclaimableBytesMin, tree.usedOctets * compactFreeShare);
+  const hasNewSizes = [...added].some(([bytes, count]) => bytes > 0 && count > 0);
+  if (newBytes <= oldBytes && !(isSparse && hasNewSizes)) return;
+  // Deleting records must make room, although not all freed blocks will be reused.
   const reusableBytes = Math.min(tree.freeOctets, tree.usedOctets / 8);
-  // An owner's new block is allocated before its old one is freed.
-  memory.checkGrowth(newBytes - reusableBytes);
+  try {
+    // An owner's new block is allocated before its old one is freed.
+    memory.checkGrowth(newBytes - reusableBytes);
+  } catch (error) {
+    if (!isSparse) throw error;
+    const restart = `A restart reclaims ${mebibytes(reclaimableBytes)} MiB freed by earlier updates`;
+    throw new DnsError("TooLarge", `${dnsErrorText(error)}. ${restart}`);
+  }
 }
 
 /** Estimates the memory of an owner. */
