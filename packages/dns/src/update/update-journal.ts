@@ -17,7 +17,7 @@ const ownersPerRecord = 100;
 /** A record of a compacted journal also ends after this many characters of RDATA. */
 const recordCharactersMax = 64 * 1024;
 /** Peak memory per byte of an entry while it is drafted, encoded or replayed. */
-const workBytesPerByte = 64;
+export const workBytesPerByte = 64;
 /** Entries up to this size, which include the records of a compacted journal, need no memory set aside. */
 const ordinaryEntryBytes = 256 * 1024;
 const durable = { durableAppends: true } as const;

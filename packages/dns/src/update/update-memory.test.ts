@@ -3,14 +3,15 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
-import { silentLogger } from "@meridian/runtime";
+import { ReusedClient, silentLogger, type Disk } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { Simulation } from "@meridian/runtime/sim";
 import { loadZone } from "../testdata/case-zone.ts";
 import { add, dataOf, openFixture, rcode, type UpdateFixture } from "../testdata/update-fixture.ts";
 import { TransferMemory } from "../transfer/transfer-memory.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
-import type { UpdateChange } from "./compose-update.ts";
+import { composeUpdate, type UpdateChange } from "./compose-update.ts";
 import { replayJournal } from "./journal-replay.ts";
 import { UpdateJournal } from "./update-journal.ts";
 import { UpdateServer } from "./update-server.ts";
@@ -115,6 +116,53 @@ test("a large entry stops taking room once its records are deleted", async () =>
   await update(...names.map(remove));
   const addSmall = () => update(add("small.u.test", "A", "192.0.2.1"));
   assert.deepEqual([await addSmall(), await addSmall()], [rcode.refused, rcode.noError]);
+});
+
+/** Opens a server for `z0.test` and so on. Its `send` signs each message with a new MAC, unless it is given one. */
+async function openZones(count: number, memory: TransferMemory) {
+  const sim = new Simulation({ seed: 1 });
+  const { runtime } = sim.node({ name: "server", addresses: ["10.0.0.1"] });
+  const writes = { active: 0, activeMax: 0 };
+  const openLog: Disk["openLog"] = async () => ({
+    ...{ sizeBytes: 0, sync: async () => {}, truncate: async () => {}, close: async () => {} },
+    async append() {
+      writes.activeMax = Math.max(writes.activeMax, ++writes.active);
+      await runtime.clock.sleep(1);
+      writes.active--;
+    },
+  });
+  const disk = { read: async () => undefined, replace: async () => {}, openLog } as unknown as Disk;
+  const zones = Array.from({ length: count }, (_, at) => ({
+    zone: loadZone(text.replace("u.test", `z${at}.test`)),
+    journal: `z${at}`,
+    rules: [{ key: "k", match: "subdomain" } as const],
+  }));
+  const server = await sim.complete(
+    UpdateServer.open({ ...runtime, disk }, { authority: { zone() {} }, zones, memory }),
+  );
+  const client = new ReusedClient("tcp", { address: "10.0.0.9", port: 4_000 });
+  const request = { client, key: "k", octetsMax: 512, signal: new AbortController().signal };
+  let macs = 0;
+  const send = async (message: Uint8Array, mac = ++macs): Promise<number> => {
+    const validUntilSeconds = Math.floor(runtime.clock.now() / 1000) + 300;
+    const signature = { mac: new Uint8Array(Uint32Array.of(mac).buffer), validUntilSeconds };
+    for await (const answer of server.handle({ ...request, message, signature })) return answer[3]! & 15;
+    throw new Error("no response");
+  };
+  return { sim, server, send, writes };
+}
+
+const servFail = 2;
+const addText = (at: number, data: string): Uint8Array =>
+  composeUpdate({ zone: `z${at}.test`, prerequisites: [], changes: [add(`z${at}.test`, "TXT", data)] });
+
+test("the queues of all zones share a limit in bytes, and few large updates are processed at once", async () => {
+  const { sim, send, writes } = await openZones(100, limit(32 * 2 ** 20));
+  const messages = Array.from({ length: 100 }, (_, at) => addText(at, txt(120)));
+  const codes = await sim.complete(Promise.all(messages.map((message) => send(message))));
+  assert.deepEqual(codes, [...Array<number>(66).fill(rcode.noError), ...Array<number>(34).fill(servFail)]);
+  assert.ok(writes.activeMax > 1 && writes.activeMax <= 3, `${writes.activeMax}`);
+  assert.equal(await sim.complete(send(messages[99]!, 100)), rcode.noError, "a retransmission applies");
 });
 
 test("a journal on a real disk is compacted and replayed without holding the whole file", async (context) => {

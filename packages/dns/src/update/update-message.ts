@@ -23,26 +23,37 @@ export interface UpdateMessage {
 /** The classes that encode operations: IN supplies a value; ANY and NONE test or delete (RFC 2136 §2.4, §2.5). */
 export const updateClass = { in: 1, none: 254, any: 255 } as const;
 
+/** Parses the zone section of an UPDATE. Returns a response code if it is invalid. */
+export function readUpdateZone(message: Uint8Array): Name | number {
+  return readSections(message, (zone) => zone);
+}
+
 /** Parses an UPDATE. Returns a response code if it is invalid. */
 export function readUpdate(message: Uint8Array): UpdateMessage | number {
+  return readSections(message, (zone, reader, [prerequisiteCount, updateCount]) => ({
+    zone,
+    prerequisites: readRecords(reader, prerequisiteCount, [updateClass.any, updateClass.none]),
+    // In this section, NONE deletes a specific record and so needs valid RDATA.
+    updates: readRecords(reader, updateCount, [updateClass.any]),
+  }));
+}
+
+function readSections<T>(
+  message: Uint8Array,
+  readRest: (zone: Name, reader: OctetReader, counts: readonly [number, number]) => T,
+): T | number {
   try {
     const reader = new OctetReader(message);
     reader.take(4);
     const zones = reader.uint16();
-    const prerequisiteCount = reader.uint16();
-    const updateCount = reader.uint16();
+    const counts = [reader.uint16(), reader.uint16()] as const;
     reader.take(2);
     // RFC 2136 §3.1.1: the zone section has exactly one entry, of type SOA.
     if (zones !== 1) return rcode.formErr;
     const zone = readName(reader);
     if (reader.uint16() !== typeSoa) return rcode.formErr;
     if (reader.uint16() !== updateClass.in) return rcode.notAuth;
-    return {
-      zone,
-      prerequisites: readRecords(reader, prerequisiteCount, [updateClass.any, updateClass.none]),
-      // In this section, NONE deletes a specific record and so needs valid RDATA.
-      updates: readRecords(reader, updateCount, [updateClass.any]),
-    };
+    return readRest(zone, reader, counts);
   } catch {
     return rcode.formErr;
   }

@@ -4,7 +4,7 @@ import { rcode } from "../message/header.ts";
 import { foldName, nameToText } from "../name/name.ts";
 import type { RequestHandler, RequestSignature, VerifiedRequest } from "../server/dns-request.ts";
 import { composeEmptyAnswer, readRequestHead } from "../server/request-head.ts";
-import type { TransferMemory, ZoneMemory } from "../transfer/transfer-memory.ts";
+import { mebibytes, type TransferMemory, type ZoneMemory } from "../transfer/transfer-memory.ts";
 import { ZoneCompactor } from "../transfer/zone-compactor.ts";
 import { isNewerSerial, nextSerial } from "../zone/serial.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
@@ -13,9 +13,9 @@ import { applyUpdates } from "./apply-updates.ts";
 import { checkPrerequisites } from "./prerequisites.ts";
 import { prescan } from "./prescan.ts";
 import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
-import { outcomeOf, ReplayCache } from "./replay-cache.ts";
-import { UpdateJournal } from "./update-journal.ts";
-import { readUpdate, type UpdateMessage } from "./update-message.ts";
+import { outcomeOf, ReplayCache, type UpdateOutcome } from "./replay-cache.ts";
+import { UpdateJournal, workBytesPerByte } from "./update-journal.ts";
+import { readUpdate, readUpdateZone } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
 import { ZoneDraft, type ZoneChange } from "./zone-draft.ts";
 import { checkGrowth } from "./zone-growth.ts";
@@ -62,10 +62,13 @@ interface Target {
 
 interface PreparedChange extends ZoneChange {
   readonly prepared: PreparedChanges;
+  /** Estimates the memory that the update takes until it is applied. */
+  readonly workBytes: number;
 }
 
 interface SignedUpdate {
-  readonly update: UpdateMessage;
+  /** Parsed only when its turn comes, because the records take many times its size. */
+  readonly message: Uint8Array;
   readonly key: string;
   readonly signature: RequestSignature | undefined;
   readonly signal: AbortSignal;
@@ -73,6 +76,13 @@ interface SignedUpdate {
 }
 
 const waitingMax = 1_000;
+/** The queues of all zones may take this part of the zones' memory limit, which a single zone leaves free. */
+const waitingShare = 1 / 8;
+const waitingBytesMin = 4 * 2 ** 20;
+/** The memory of a queued request besides its message. */
+const requestBytes = 3 * 1024;
+/** Updates to different zones are processed concurrently until they take this much memory. */
+const workBytesMax = 4 * 2 ** 20;
 /** A larger NS RRset might not fit in a response. */
 const nameServersMax = 200;
 
@@ -93,6 +103,10 @@ export class UpdateServer implements AsyncDisposable {
   readonly #authority: UpdateServerOptions["authority"];
   readonly #memory: TransferMemory | undefined;
   readonly #targets = new Map<string, Target>();
+  #waitingBytes = 0;
+  #workBytes = 0;
+  /** Set while an update that exceeds `workBytesMax` is written. The others wait for it. */
+  #busy: Promise<unknown> | undefined;
 
   private constructor(runtime: Runtime, { authority, memory }: UpdateServerOptions) {
     this.#runtime = runtime;
@@ -207,15 +221,19 @@ export class UpdateServer implements AsyncDisposable {
       onRefused("the update is not signed with TSIG");
       return rcode.refused;
     }
-    const update = readUpdate(message);
-    if (typeof update === "number") return update;
-    const origin = nameToText(foldName(update.zone));
+    const zone = readUpdateZone(message);
+    if (typeof zone === "number") return zone;
+    const origin = nameToText(foldName(zone));
     const target = this.#targets.get(origin);
     if (target === undefined) {
       onRefused("updates are not enabled for the zone");
       return this.#authority.zone(origin) === undefined ? rcode.notAuth : rcode.refused;
     }
-    return this.#queue(target, { update, key, signature, signal, onRefused });
+    return this.#queue(target, { message, key, signature, signal, onRefused });
+  }
+
+  get #waitingBytesMax(): number {
+    return Math.max(waitingBytesMin, (this.#memory?.limitBytes ?? Infinity) * waitingShare);
   }
 
   #queue(target: Target, signed: SignedUpdate): Promise<number> {
@@ -226,13 +244,24 @@ export class UpdateServer implements AsyncDisposable {
         return rcode.refused;
       }
       if (target.waiting >= waitingMax) return rcode.servFail;
+      // The pipeline also keeps the message with its signature.
+      const bytes = requestBytes + 2 * signed.message.length;
+      const neededBytes = this.#waitingBytes + bytes;
+      if (neededBytes > waitingBytesMin && neededBytes > this.#waitingBytesMax) {
+        signed.onRefused("too many updates are queued", {
+          problem: `the queues of all zones are limited to ${mebibytes(this.#waitingBytesMax)} MiB; send fewer updates at once, or raise the memory limit`,
+        });
+        return rcode.servFail;
+      }
       isQueued = true;
       target.waiting++;
+      this.#waitingBytes += bytes;
       try {
         await target.last;
         return await this.#apply(target, signed);
       } finally {
         target.waiting--;
+        this.#waitingBytes -= bytes;
       }
     };
     const { signature } = signed;
@@ -250,6 +279,7 @@ export class UpdateServer implements AsyncDisposable {
   async #apply(target: Target, signed: SignedUpdate): Promise<number> {
     const { zone, journal } = target;
     const { signature, signal } = signed;
+    while (this.#busy !== undefined) await this.#busy;
     signal.throwIfAborted();
     if (!zone.ready) return rcode.servFail;
     const change = this.#draft(target, signed);
@@ -259,7 +289,19 @@ export class UpdateServer implements AsyncDisposable {
       if (signature !== undefined && dependsOnZoneState) await journal.note(outcomeOf(signature, change));
       return change;
     }
-    const seen = signature && outcomeOf(signature, rcode.noError);
+    const committed = this.#commit(target, change, signature && outcomeOf(signature, rcode.noError));
+    this.#workBytes += change.workBytes;
+    if (this.#workBytes > workBytesMax)
+      this.#busy = committed.catch(() => {}).then(() => (this.#busy = undefined));
+    await committed.finally(() => (this.#workBytes -= change.workBytes));
+    return rcode.noError;
+  }
+
+  async #commit(
+    { zone, journal }: Target,
+    change: PreparedChange,
+    seen: UpdateOutcome | undefined,
+  ): Promise<void> {
     let serial: number;
     do {
       serial = nextSerial(zone.serial, change.step.serial);
@@ -268,14 +310,15 @@ export class UpdateServer implements AsyncDisposable {
     } while (!isNewerSerial(serial, zone.serial));
     zone.replacePrepared(change.prepared, { ...change.step, serial });
     this.counters.applied++;
-    return rcode.noError;
   }
 
   /** Returns the change to apply, or the response code if the update changes nothing. */
   #draft(
     { zone, policy, memory, compactor, journal }: Target,
-    { update, key, onRefused }: SignedUpdate,
+    { message, key, onRefused }: SignedUpdate,
   ): PreparedChange | number {
+    const update = readUpdate(message);
+    if (typeof update === "number") return update;
     const draft = new ZoneDraft(zone);
     const unmet =
       checkPrerequisites(update.prerequisites, { draft, zone: update.zone }) ||
@@ -306,7 +349,7 @@ export class UpdateServer implements AsyncDisposable {
       journal.reclaim();
       return rcode.refused;
     }
-    return { ...change, prepared };
+    return { ...change, prepared, workBytes: workBytesPerByte * message.length };
   }
 
   /** A failed compaction is only logged, because the updates are already durable. */
