@@ -234,7 +234,12 @@ export class DnsService implements AsyncDisposable {
     const notifier = this.#closing.use(new ZoneNotifier(runtime, { client }));
     const memory = processMemory();
     const limits = zoneLimits({ clock, memory }, this.#settings, () => this.#zones?.staticZoneBytes ?? 0);
-    const updates = await UpdateServer.open(runtime, { authority, zones: [], memory: limits.primary });
+    const updates = await UpdateServer.open(runtime, {
+      authority,
+      zones: [],
+      memory: limits.primary,
+      checkMemory: limits.checkMemory,
+    });
     const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
     const transferClient = new ZoneTransferClient(runtime, {
       ...this.#settings.transfersIn,

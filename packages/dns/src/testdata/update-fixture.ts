@@ -47,6 +47,7 @@ export async function openFixture(
     readonly rules?: readonly UpdateRule[];
     readonly text?: string;
     readonly memory?: TransferMemory;
+    readonly checkMemory?: (nextBytes: number) => void;
   } = {},
 ): Promise<UpdateFixture> {
   const sim = new Simulation({ seed: 1 });
@@ -56,6 +57,7 @@ export async function openFixture(
     UpdateServer.open(node.runtime, {
       authority: { zone: (origin) => (origin === "static.test" ? {} : undefined) },
       memory: options.memory,
+      checkMemory: options.checkMemory,
       zones: [{ zone, journal: "u.test", rules: options.rules ?? anything }],
     }),
   );

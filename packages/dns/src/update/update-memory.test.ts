@@ -6,6 +6,7 @@ import test from "node:test";
 import { ReusedClient, silentLogger, type Disk } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Simulation } from "@meridian/runtime/sim";
+import { DnsError } from "../dns-error.ts";
 import { loadZone } from "../testdata/case-zone.ts";
 import { add, dataOf, openFixture, rcode, type UpdateFixture } from "../testdata/update-fixture.ts";
 import { TransferMemory } from "../transfer/transfer-memory.ts";
@@ -116,6 +117,36 @@ test("a large entry stops taking room once its records are deleted", async () =>
   await update(...names.map(remove));
   const addSmall = () => update(add("small.u.test", "A", "192.0.2.1"));
   assert.deepEqual([await addSmall(), await addSmall()], [rcode.refused, rcode.noError]);
+});
+
+const wideNames = Array.from({ length: 150 }, (_, at) => `h${at}.u.test`);
+const wideText = text + wideNames.map((name) => `$GENERATE 1-1000 ${name}. AAAA 2001:db8::$\n`).join("");
+
+test("a small update to names with many records is refused if it cannot be processed in the limit", async () => {
+  const memory = limit(8 * 2 ** 20);
+  const { zone, update } = await openFixture({ text: wideText, memory });
+  const { usedBytes } = memory;
+  const addTo = (names: readonly string[]) => update(...names.map((name) => add(name, "TXT", "x")));
+  assert.equal(await update(...wideNames.map((name) => add(name, "AAAA", "2001:db8::"))), rcode.refused);
+  assert.deepEqual([zone.serial, memory.usedBytes], [1, usedBytes]);
+  assert.equal(await addTo(wideNames.slice(0, 40)), rcode.noError, "temporary memory is not growth");
+  const deletions = wideNames.slice(40).map(remove);
+  {
+    using _listener = zone.observe(() => {});
+    assert.equal(await update(...deletions), rcode.refused, "the delta lists each record");
+  }
+  assert.equal(await update(...deletions), rcode.noError);
+});
+
+test("the memory for an update is checked while its names are read", async (context) => {
+  const checkMemory = (): void => {
+    throw new DnsError("TooLarge", "no room");
+  };
+  const { zone, update } = await openFixture({ text: wideText, checkMemory });
+  const reads = context.mock.method(zone, "recordSetsOf");
+  assert.equal(await update(...wideNames.map((name) => add(name, "TXT", "x"))), rcode.refused);
+  assert.ok(reads.mock.callCount() < 10, `${reads.mock.callCount()}`);
+  assert.equal(await update(add("h0.u.test", "TXT", "x")), rcode.noError);
 });
 
 /** Opens a server for `z0.test` and so on. Its `send` signs each message with a new MAC, unless it is given one. */

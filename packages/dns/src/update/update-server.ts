@@ -17,6 +17,7 @@ import { outcomeOf, ReplayCache, type UpdateOutcome } from "./replay-cache.ts";
 import { UpdateJournal, workBytesPerByte } from "./update-journal.ts";
 import { readUpdate, readUpdateZone } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
+import { UpdateWork, type WorkLimits } from "./update-work.ts";
 import { ZoneDraft, type ZoneChange } from "./zone-draft.ts";
 import { checkGrowth } from "./zone-growth.ts";
 
@@ -36,6 +37,11 @@ export interface UpdateServerOptions {
   readonly authority: { zone(origin: string): unknown };
   /** An update that would grow a zone beyond this limit is REFUSED. Journals are replayed in full. Default: no limit. */
   readonly memory?: TransferMemory | undefined;
+  /**
+   * Called before an update that touches many records allocates `nextBytes`. If it throws DnsError `TooLarge`, the update
+   * is REFUSED. Default: that temporary memory counts against `memory`.
+   */
+  readonly checkMemory?: ((nextBytes: number) => void) | undefined;
 }
 
 /** Cumulative counters of dynamic updates. */
@@ -62,8 +68,6 @@ interface Target {
 
 interface PreparedChange extends ZoneChange {
   readonly prepared: PreparedChanges;
-  /** Estimates the memory that the update takes until it is applied. */
-  readonly workBytes: number;
 }
 
 interface SignedUpdate {
@@ -102,16 +106,18 @@ export class UpdateServer implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #authority: UpdateServerOptions["authority"];
   readonly #memory: TransferMemory | undefined;
+  readonly #checkMemory: WorkLimits["checkMemory"];
   readonly #targets = new Map<string, Target>();
   #waitingBytes = 0;
   #workBytes = 0;
   /** Set while an update that exceeds `workBytesMax` is written. The others wait for it. */
   #busy: Promise<unknown> | undefined;
 
-  private constructor(runtime: Runtime, { authority, memory }: UpdateServerOptions) {
+  private constructor(runtime: Runtime, { authority, memory, checkMemory }: UpdateServerOptions) {
     this.#runtime = runtime;
     this.#authority = authority;
     this.#memory = memory;
+    this.#checkMemory = checkMemory;
     this.handle = (request) => this.#answer(request);
   }
 
@@ -282,7 +288,17 @@ export class UpdateServer implements AsyncDisposable {
     while (this.#busy !== undefined) await this.#busy;
     signal.throwIfAborted();
     if (!zone.ready) return rcode.servFail;
-    const change = this.#draft(target, signed);
+    using work = new UpdateWork({ memory: this.#memory, checkMemory: this.#checkMemory });
+    let change: PreparedChange | number;
+    try {
+      change = this.#draft(target, signed, work);
+    } catch (error) {
+      if (!(error instanceof DnsError && error.code === "TooLarge")) throw error;
+      signed.onRefused("the update touches too many records", {
+        problem: `with the records of the names in the update, ${error.message}, or split the update`,
+      });
+      change = rcode.refused;
+    }
     if (typeof change === "number") {
       // Journal outcomes that depend on the zone's state, because a later replay of the update could succeed.
       const dependsOnZoneState = change !== rcode.formErr && change !== rcode.notZone;
@@ -290,10 +306,11 @@ export class UpdateServer implements AsyncDisposable {
       return change;
     }
     const committed = this.#commit(target, change, signature && outcomeOf(signature, rcode.noError));
-    this.#workBytes += change.workBytes;
+    const workBytes = work.bytes + workBytesPerByte * signed.message.length;
+    this.#workBytes += workBytes;
     if (this.#workBytes > workBytesMax)
       this.#busy = committed.catch(() => {}).then(() => (this.#busy = undefined));
-    await committed.finally(() => (this.#workBytes -= change.workBytes));
+    await committed.finally(() => (this.#workBytes -= workBytes));
     return rcode.noError;
   }
 
@@ -316,10 +333,11 @@ export class UpdateServer implements AsyncDisposable {
   #draft(
     { zone, policy, memory, compactor, journal }: Target,
     { message, key, onRefused }: SignedUpdate,
+    work: UpdateWork,
   ): PreparedChange | number {
     const update = readUpdate(message);
     if (typeof update === "number") return update;
-    const draft = new ZoneDraft(zone);
+    const draft = new ZoneDraft(zone, work);
     const unmet =
       checkPrerequisites(update.prerequisites, { draft, zone: update.zone }) ||
       prescan(update.updates, update.zone);
@@ -334,7 +352,12 @@ export class UpdateServer implements AsyncDisposable {
       this.counters.unchanged++;
       return rcode.noError;
     }
-    const prepared = zone.prepare(change.owners);
+    // One owner at a time, because decoded records take many times their stored size.
+    const parts = [...change.owners].map((owner) => zone.prepare(new Map([owner])));
+    const prepared = {
+      contents: parts.flatMap(({ contents }) => contents),
+      problems: parts.flatMap(({ problems }) => problems),
+    };
     const [problem] = prepared.problems;
     if (problem !== undefined || (change.step.nameServers?.length ?? 0) > nameServersMax) {
       onRefused("the update would make the zone invalid", {
@@ -349,7 +372,7 @@ export class UpdateServer implements AsyncDisposable {
       journal.reclaim();
       return rcode.refused;
     }
-    return { ...change, prepared, workBytes: workBytesPerByte * message.length };
+    return { ...change, prepared };
   }
 
   /** A failed compaction is only logged, because the updates are already durable. */

@@ -2,6 +2,7 @@ import type { Name } from "../name/name.ts";
 import { readContent } from "./content-reader.ts";
 import type { RecordSet } from "./record-set.ts";
 import { wireSetToText, type WireSet } from "./wire-set.ts";
+import { content } from "./zone-layout.ts";
 import type { ZoneTree } from "./zone-tree.ts";
 
 /** Yields every RRset of a tree: the apex first, then the other owners in canonical order (RFC 4034 §6.1). */
@@ -24,6 +25,13 @@ export function recordSetsOf(tree: ZoneTree, name: Name): readonly RecordSet[] {
 export function wireSetsOf(tree: ZoneTree, name: Name): readonly WireSet[] {
   const node = tree.find(name);
   return node === 0 ? [] : wireSetsAt(tree, node);
+}
+
+/** The size of a lowercase name's content block. */
+export function storedBytesOf(tree: ZoneTree, name: Name): number {
+  const node = tree.find(name);
+  const at = node === 0 ? 0 : tree.contentOf(node);
+  return at === 0 ? 0 : 4 * tree.view.words[at + content.size]!;
 }
 
 /** Decodes a content block that is not in a tree yet. */

@@ -373,6 +373,11 @@ export class Zone {
     return this.#deltas.observe(listener);
   }
 
+  /** Whether `observe` has listeners, for which each change lists its records. */
+  get isObserved(): boolean {
+    return this.#deltas.isObserved;
+  }
+
   /** Takes a snapshot that can be read while the zone changes. Dispose of it promptly, because it pins memory. */
   snapshot(): ZoneSnapshot {
     return snapshotOf(this.tree, {

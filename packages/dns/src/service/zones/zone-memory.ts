@@ -31,6 +31,8 @@ export interface ZoneLimits {
    * @throws DnsError `TooLarge`
    */
   checkLoad(readBytes: number, nextBytes: number): void;
+  /** Measures whether the process has room for an allocation, unless the limit is fixed. @throws DnsError `TooLarge` */
+  readonly checkMemory: ((nextBytes: number) => void) | undefined;
   /**
    * Why what follows the reading of zone files would not fit, if so.
    *
@@ -91,16 +93,20 @@ export function zoneLimits(
 
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
   const isMeasured = primaryZones?.memoryMiB === undefined;
+  const checkMemory = (nextBytes: number): void => {
+    if (hasRoom(memory, nextBytes)) return;
+    throw new DnsError(
+      "TooLarge",
+      `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
+    );
+  };
   return {
     secondary,
     primary,
+    checkMemory: isMeasured ? checkMemory : undefined,
     checkLoad(readBytes, nextBytes) {
-      if (isMeasured && !hasRoom(memory, nextBytes))
-        throw new DnsError(
-          "TooLarge",
-          `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
-        );
-      if (!isMeasured && readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
+      if (isMeasured) checkMemory(nextBytes);
+      else if (readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
     },
     roomProblem({ secondaries, workerZones }) {
       const threadBytes =
