@@ -12,7 +12,7 @@ import type { UpdateOutcome } from "./replay-cache.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
 const compactBytesMin = 1024 * 1024;
-/** Owners per record of a compacted journal. Encoding one record takes about a millisecond. */
+/** Owners or outcomes per record of a compacted journal. Encoding one record takes about a millisecond. */
 const ownersPerRecord = 100;
 /** A record of a compacted journal also ends after this many characters of RDATA. */
 const recordCharactersMax = 64 * 1024;
@@ -144,17 +144,17 @@ export class UpdateJournal implements AsyncDisposable {
   }): Promise<void> {
     if (this.#bytes < this.#compactAt || this.#broken) return;
     const { disk, path, head, zone } = this.#file;
-    const first = concatenate([head, { seen: [...seen] }].map(encodeEntry));
-    const entries = this.#hasChanges ? compactedEntries(zone, this.#touched.isInFile.keys()) : [];
-    let [bytes, largestChangeBytes] = [first.length, 0];
+    const changes = this.#hasChanges ? compactedEntries(zone, this.#touched.isInFile.keys()) : [];
+    let [bytes, largestChangeBytes] = [0, 0];
     async function* records(): AsyncGenerator<Uint8Array> {
-      yield first;
-      for (const entry of entries) {
-        const record = encodeEntry(entry);
-        bytes += record.length;
-        largestChangeBytes = Math.max(largestChangeBytes, record.length);
-        yield record;
-        await slices.pause();
+      for (const entries of [[head], seenEntries(seen), changes]) {
+        for (const entry of entries) {
+          const record = encodeEntry(entry);
+          bytes += record.length;
+          if ("owners" in entry) largestChangeBytes = Math.max(largestChangeBytes, record.length);
+          yield record;
+          await slices.pause();
+        }
       }
     }
     await this.#log.close();
@@ -207,6 +207,17 @@ async function replaceFile({ disk, path }: JournalFile, records: AsyncIterable<U
   const all: Uint8Array[] = [];
   for await (const record of records) all.push(record);
   return disk.replace(path, concatenate(all));
+}
+
+/** In small records, because the journals of many zones may be compacted at once. */
+function* seenEntries(outcomes: Iterable<UpdateOutcome>): Generator<JournalEntry> {
+  let seen: UpdateOutcome[] = [];
+  for (const outcome of outcomes) {
+    if (seen.push(outcome) < ownersPerRecord) continue;
+    yield { seen };
+    seen = [];
+  }
+  yield { seen };
 }
 
 function* compactedEntries(zone: Zone, touched: Iterable<string>): Generator<ChangeEntry> {

@@ -180,7 +180,7 @@ async function openZones(count: number, memory: TransferMemory) {
     for await (const answer of server.handle({ ...request, message, signature })) return answer[3]! & 15;
     throw new Error("no response");
   };
-  return { sim, server, send, writes };
+  return { sim, clock: runtime.clock, server, send, writes };
 }
 
 const servFail = 2;
@@ -194,6 +194,31 @@ test("the queues of all zones share a limit in bytes, and few large updates are 
   assert.deepEqual(codes, [...Array<number>(66).fill(rcode.noError), ...Array<number>(34).fill(servFail)]);
   assert.ok(writes.activeMax > 1 && writes.activeMax <= 3, `${writes.activeMax}`);
   assert.equal(await sim.complete(send(messages[99]!, 100)), rcode.noError, "a retransmission applies");
+});
+
+test("the replay caches of all zones share the limit, and forget nothing before it expires", async () => {
+  const memory = limit(limitBytes);
+  const { sim, clock, server, send } = await openZones(3, memory);
+  const messages = [0, 1].map((at) => addText(at, "x"));
+  const fill = async (): Promise<number> => {
+    let sent = 0;
+    while (sent < 30_000 && (await send(messages[sent % 2]!)) === rcode.noError) sent++;
+    return sent;
+  };
+  const accepted = await sim.complete(fill());
+  assert.ok(accepted > 16_384 && accepted < 18_000, `${accepted}`);
+  assert.equal(await sim.complete(send(messages[0]!)), servFail);
+  const counters = { ...server.counters };
+  assert.equal(await sim.complete(send(messages[0]!, 1)), rcode.noError);
+  assert.deepEqual(server.counters, counters, "the oldest update is still recognized");
+  assert.equal(
+    await sim.complete(send(composeUpdate({ zone: "z2.test", prerequisites: [], changes: [] }))),
+    rcode.noError,
+  );
+
+  await sim.complete(clock.sleep(301_000));
+  assert.ok(memory.usedBytes < limitBytes / 8, "idle zones release their expired results");
+  assert.equal(await sim.complete(send(messages[0]!)), rcode.noError);
 });
 
 test("a journal on a real disk is compacted and replayed without holding the whole file", async (context) => {

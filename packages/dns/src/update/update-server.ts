@@ -13,7 +13,7 @@ import { applyUpdates } from "./apply-updates.ts";
 import { checkPrerequisites } from "./prerequisites.ts";
 import { prescan } from "./prescan.ts";
 import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
-import { outcomeOf, ReplayCache, type UpdateOutcome } from "./replay-cache.ts";
+import { outcomeOf, ReplayCache, ReplayMemory, type UpdateOutcome } from "./replay-cache.ts";
 import { UpdateJournal, workBytesPerByte } from "./update-journal.ts";
 import { readUpdate, readUpdateZone } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
@@ -107,6 +107,7 @@ export class UpdateServer implements AsyncDisposable {
   readonly #authority: UpdateServerOptions["authority"];
   readonly #memory: TransferMemory | undefined;
   readonly #checkMemory: WorkLimits["checkMemory"];
+  readonly #replayMemory: ReplayMemory;
   readonly #targets = new Map<string, Target>();
   #waitingBytes = 0;
   #workBytes = 0;
@@ -118,6 +119,7 @@ export class UpdateServer implements AsyncDisposable {
     this.#authority = authority;
     this.#memory = memory;
     this.#checkMemory = checkMemory;
+    this.#replayMemory = new ReplayMemory(runtime.clock, memory);
     this.handle = (request) => this.#answer(request);
   }
 
@@ -154,6 +156,7 @@ export class UpdateServer implements AsyncDisposable {
     const compactor = new ZoneCompactor(zone);
     const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
     const seen = new ReplayCache(this.#runtime.clock, known);
+    this.#replayMemory.caches.add(seen);
     const memory = this.#memory?.open(() => zone.tree.usedOctets + journal.usedBytes);
     this.#targets.set(zone.origin, {
       zone,
@@ -205,14 +208,17 @@ export class UpdateServer implements AsyncDisposable {
   async remove(origin: string): Promise<void> {
     const target = this.#targets.get(origin);
     this.#targets.delete(origin);
-    await target?.last;
-    target?.memory?.[Symbol.dispose]();
-    await target?.journal[Symbol.asyncDispose]();
+    if (target === undefined) return;
+    await target.last;
+    this.#replayMemory.caches.delete(target.seen);
+    target.memory?.[Symbol.dispose]();
+    await target.journal[Symbol.asyncDispose]();
   }
 
   /** Waits for updates in progress and closes the journals. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const origin of [...this.#targets.keys()]) await this.remove(origin);
+    this.#replayMemory[Symbol.dispose]();
   }
 
   async *#answer(request: VerifiedRequest): AsyncGenerator<Uint8Array, void, undefined> {
@@ -245,6 +251,14 @@ export class UpdateServer implements AsyncDisposable {
   #queue(target: Target, signed: SignedUpdate): Promise<number> {
     let isQueued = false;
     const queue = async (): Promise<number> => {
+      try {
+        this.#replayMemory.checkGrowth(target.seen);
+      } catch {
+        signed.onRefused("too many recent updates are remembered for replay protection", {
+          problem: `the zones and the results of unexpired updates fill the ${mebibytes(this.#memory!.limitBytes)} MiB for all primary zones; send fewer updates, or raise the memory limit`,
+        });
+        return rcode.servFail;
+      }
       if (!target.policy.knows(signed.key)) {
         signed.onRefused("no update rule names this key");
         return rcode.refused;
