@@ -35,7 +35,7 @@ import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
 import { ServedZones } from "./zones/served-zones.ts";
-import { zoneLimits } from "./zones/zone-memory.ts";
+import { zoneLimits, type ZoneLimits } from "./zones/zone-memory.ts";
 
 /** Settings that are fixed when the listeners are created. Changing one requires a restart. */
 const fixedSettings = [
@@ -195,19 +195,22 @@ export class DnsService implements AsyncDisposable {
       proxies,
       queryLog: log,
     });
-    await this.#openZones(workers);
+    const limits = await this.#openZones(workers);
     const prepared = await this.#prepare(settings, stopping);
-    // Checked before the journals are replayed, because acknowledged updates must not prevent a start.
+    // Checked before the journals are replayed, because this cautious estimate must not reject journals that fit.
     const problem = this.#zones.roomProblem(prepared.zones, { startsWorkers: workers !== undefined });
     if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
     await this.#apply(prepared, stopping);
+    const acceptsUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
+    const workerProblem = acceptsUpdates && workers !== undefined ? limits.workerProblem() : undefined;
+    if (workerProblem !== undefined)
+      throw new DnsServiceError("BadFile", `with the update journals, ${workerProblem}`);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
     const { identity } = prepared.credentials;
     const { network } = this.#runtime;
     const tlsListen = await expandWildcards(network, tls?.listen ?? []);
     const httpsListen = await expandWildcards(network, https?.listen ?? []);
     // Warm up the update path while the worker threads start on another core.
-    const acceptsUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
     const [server] = await Promise.all([
       serveDns(this.#runtime, {
         authority: this.#authority,
@@ -226,7 +229,7 @@ export class DnsService implements AsyncDisposable {
     if (settings.metrics !== undefined) await this.#serveMetrics(workers, log);
   }
 
-  async #openZones(workers: UdpWorkers | undefined): Promise<void> {
+  async #openZones(workers: UdpWorkers | undefined): Promise<ZoneLimits> {
     const runtime = this.#runtime;
     const authority = this.#authority;
     const { clock, log } = runtime;
@@ -279,6 +282,7 @@ export class DnsService implements AsyncDisposable {
       transfer: transfers.answer,
       rateLimit: authority.rateLimit,
     });
+    return limits;
   }
 
   async #prepare(settings: DnsSettings, signal?: AbortSignal): Promise<Prepared> {

@@ -32,7 +32,7 @@ export async function openJournalReader(disk: Disk, path: string): Promise<DiskR
 
 /** Passes each intact record and its offset to `take`, with only a part of the file in memory. */
 export async function scanJournal(
-  reader: DiskReader,
+  reader: Pick<DiskReader, "read">,
   take: (payload: Uint8Array, at: number) => Promise<void> | void,
 ): Promise<{ readonly wholeOctets: number; readonly tornOctets: number; readonly isCorrupt: boolean }> {
   for (let start = 0, length = windowBytes; ;) {

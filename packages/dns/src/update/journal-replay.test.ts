@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import type { Disk, LogFields, Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { DnsError } from "../dns-error.ts";
 import { concatenate } from "../message/octets.ts";
 import { loadZone } from "../testdata/case-zone.ts";
 import type { Zone } from "../zone/zone.ts";
@@ -129,4 +130,25 @@ test("checkJournal reports the same problems as a startup and writes nothing", a
     }
     assert.deepEqual(await sim.complete(disk.read(path)), content);
   }
+});
+
+test("a journal that does not fit is left unchanged, and the error names the zone and the limit", async () => {
+  const sim = new Simulation({ seed: 1 });
+  const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
+  const content = concatenate([await sim.complete(written(runtime.disk, head, ...many)), Uint8Array.of(1)]);
+  await sim.complete(runtime.disk.replace(path, content));
+  const zone = file();
+  const checkMemory = (): void => {
+    if (zone.nameCount > 500) throw new DnsError("TooLarge", "the limit is reached");
+  };
+  const zones = [{ zone, journal: path, rules: [] }];
+  await assert.rejects(
+    sim.complete(UpdateServer.open(runtime, { authority: { zone() {} }, zones, checkMemory })),
+    {
+      code: "TooLarge",
+      message: /of zone u.test, the limit is reached. The journal is unchanged$/,
+    },
+  );
+  assert.ok(zone.nameCount < 1_000, `${zone.nameCount}`);
+  assert.deepEqual(await sim.complete(runtime.disk.read(path)), content);
 });

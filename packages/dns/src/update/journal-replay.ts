@@ -1,5 +1,5 @@
 import type { Clock, Disk, Logger } from "@meridian/runtime";
-import { DnsError } from "../dns-error.ts";
+import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import { decodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
@@ -12,6 +12,8 @@ export interface ReplayOptions {
   /** The zone, freshly loaded from its file and not yet served. */
   readonly zone: Zone;
   readonly signal?: AbortSignal | undefined;
+  /** Called regularly, and before large allocations with their size. Throw DnsError `TooLarge` to end the replay. */
+  readonly checkMemory?: ((nextBytes: number) => void) | undefined;
 }
 
 export interface JournalContent {
@@ -28,18 +30,44 @@ export interface JournalContent {
 /** Owners applied per batch. A batch takes less than one work slice. */
 const ownersPerBatch = 50;
 const progressMs = 1_000;
+/** Memory is checked after this much of the journal, which also limits a batch. */
+const checkIntervalBytes = 32 * 1024;
+/** The least that a record takes while it is decoded. An estimate that is too high would reject journals that fit. */
+const decodedBytesPerByte = 3;
+/** The index of owners doubles its table whenever its size passes a power of two. */
+const indexGrowthBytesPerOwner = 56;
 
 /**
  * Applies a journal to its zone, yielding to the event loop regularly. Writes nothing to disk. Discard the zone if this
  * fails. Rejects with `signal.reason` when aborted.
  *
- * @throws DnsError `BadJournal` if the journal is corrupt before its end, or belongs to another zone or serial
+ * @throws DnsError `BadJournal` if the journal is corrupt before its end, or belongs to another zone or serial,
+ * or `TooLarge` from `checkMemory`
  */
 export async function replayJournal(
   { disk, clock, log }: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
-  { path, zone, signal }: ReplayOptions,
+  { path, zone, signal, checkMemory }: ReplayOptions,
 ): Promise<JournalContent> {
-  await using reader = await openJournalReader(disk, path);
+  let uncheckedBytes = Infinity;
+  const allocate = (bytes: number): void => {
+    uncheckedBytes += bytes;
+    if (uncheckedBytes < decodedBytesPerByte * checkIntervalBytes) return;
+    uncheckedBytes = 0;
+    try {
+      checkMemory?.(bytes);
+    } catch (error) {
+      const problem = `with the updates in journal ${path} of zone ${zone.origin}, ${dnsErrorText(error)}`;
+      throw new DnsError("TooLarge", `${problem}. The journal is unchanged`);
+    }
+  };
+  await using file = await openJournalReader(disk, path);
+  const reader = {
+    sizeBytes: file.sizeBytes,
+    read(at: number, length: number) {
+      if (at < file.sizeBytes) allocate(Math.min(length, file.sizeBytes - at));
+      return file.read(at, length);
+    },
+  };
   const slices = new WorkSlices(clock);
   let loggedMs = clock.monotonicMs();
   const yieldAndLog = async (progress: () => Readonly<Record<string, number>>): Promise<void> => {
@@ -53,7 +81,7 @@ export async function replayJournal(
   };
 
   signal?.throwIfAborted();
-  const changes = new Changes({ path, zone });
+  const changes = new Changes({ path, zone }, allocate);
   const { wholeOctets, tornOctets, isCorrupt } = await scanJournal(reader, (payload, at) => {
     changes.take(payload, at);
     return yieldAndLog(() => ({ octetsRead: at, ofOctets: reader.sizeBytes }));
@@ -90,20 +118,22 @@ class Changes {
   readonly seen: UpdateOutcome[] = [];
   hasChanges = false;
   largestChangeBytes = 0;
-  /** The offset of each owner's last entry. */
-  readonly #lastAt = new Map<string, number>();
   readonly #path: string;
   readonly #zone: Zone;
   #head: Partial<JournalHead> | undefined;
   #step: ZoneStep = {};
+  /** Called before memory is allocated. */
+  readonly #allocate: (bytes: number) => void;
 
-  constructor({ path, zone }: { readonly path: string; readonly zone: Zone }) {
+  constructor({ path, zone }: ReplayOptions, allocate: (bytes: number) => void) {
+    this.#allocate = allocate;
     this.#path = path;
     this.#zone = zone;
   }
 
   /** Adds a journal record. The first must be the header. */
   take(payload: Uint8Array, at: number): void {
+    this.#allocate(decodedBytesPerByte * payload.length);
     let value: unknown;
     try {
       value = decodeEntry(payload);
@@ -122,10 +152,12 @@ class Changes {
     this.largestChangeBytes = Math.max(this.largestChangeBytes, payload.length);
     this.hasChanges = true;
     const { serial, owners, soa, nameServers, nameServerTtl } = entry;
-    this.#attempt(() => this.owners.add(this.#zone, owners));
-    for (const [owner] of owners) {
-      if (this.owners.isInFile.has(owner)) this.#lastAt.set(owner, at);
-      else this.#lastAt.delete(owner);
+    for (const change of this.#attempt(() => [...owners])) {
+      const { size } = this.owners;
+      const [owner] = change;
+      if ((size & (size - 1)) === 0 && this.owners.lastAt(owner) === undefined)
+        this.#allocate(indexGrowthBytesPerOwner * size);
+      this.#attempt(() => this.owners.add(this.#zone, [change], at));
     }
     this.#step = {
       ...this.#step,
@@ -148,8 +180,7 @@ class Changes {
 
   /** Removes the file's records of the changed owners first, so that their memory is reused. */
   *clear(): Generator<number> {
-    for (const [owner, isInFile] of this.owners.isInFile) {
-      if (!isInFile) continue;
+    for (const owner of this.owners.namesInFile()) {
       this.#zone.load(new Map([[owner, []]]), this.#zone.serial);
       yield 0;
     }
@@ -157,10 +188,14 @@ class Changes {
 
   /** Applies a record in batches and yields the size of each. The zone is not served until all are applied. */
   *apply(payload: Uint8Array, at: number): Generator<number> {
+    this.#allocate(decodedBytesPerByte * payload.length);
     const { owners = [] } = decodeEntry(payload) as Partial<ChangeEntry>;
-    const last = owners.filter(([owner]) => this.#lastAt.get(owner) === at);
-    for (let index = 0; index === 0 || index < last.length; index += ownersPerBatch) {
-      const some = new Map(last.slice(index, index + ownersPerBatch));
+    const last = owners.filter(([owner]) => this.owners.lastAt(owner) === at);
+    const bytesPerOwner = payload.length / Math.max(1, owners.length);
+    const perBatch = Math.min(ownersPerBatch, Math.ceil(checkIntervalBytes / bytesPerOwner));
+    for (let index = 0; index === 0 || index < last.length; index += perBatch) {
+      const some = new Map(last.slice(index, index + perBatch));
+      this.#allocate(decodedBytesPerByte * bytesPerOwner * some.size);
       if (some.size > 0) this.#attempt(() => this.#zone.load(some, this.#zone.serial));
       yield some.size;
     }
@@ -170,9 +205,9 @@ class Changes {
     this.#attempt(() => this.#zone.replace(new Map(), this.#step));
   }
 
-  #attempt(change: () => void): void {
+  #attempt<T>(change: () => T): T {
     try {
-      change();
+      return change();
     } catch (cause) {
       throw this.#unreadable("one of its records", cause);
     }

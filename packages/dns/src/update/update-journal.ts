@@ -144,7 +144,7 @@ export class UpdateJournal implements AsyncDisposable {
   }): Promise<void> {
     if (this.#bytes < this.#compactAt || this.#broken) return;
     const { disk, path, head, zone } = this.#file;
-    const changes = this.#hasChanges ? compactedEntries(zone, this.#touched.isInFile.keys()) : [];
+    const changes = this.#hasChanges ? compactedEntries(zone, this.#touched.names()) : [];
     let [bytes, largestChangeBytes] = [0, 0];
     async function* records(): AsyncGenerator<Uint8Array> {
       for (const entries of [[head], seenEntries(seen), changes]) {

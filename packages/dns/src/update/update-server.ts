@@ -39,7 +39,8 @@ export interface UpdateServerOptions {
   readonly memory?: TransferMemory | undefined;
   /**
    * Called before an update that touches many records allocates `nextBytes`. If it throws DnsError `TooLarge`, the update
-   * is REFUSED. Default: that temporary memory counts against `memory`.
+   * is REFUSED. Also called while a journal is replayed, which then fails. Default: an update's temporary memory counts
+   * against `memory`, and replay is not limited.
    */
   readonly checkMemory?: ((nextBytes: number) => void) | undefined;
 }
@@ -143,8 +144,8 @@ export class UpdateServer implements AsyncDisposable {
    * Replays a zone's journal, yielding to the event loop, and then accepts updates for the zone. Rejects with
    * `signal.reason` when aborted.
    *
-   * @throws DnsError `BadJournal` if the journal is unusable, `BadName` or `BadRecord` if a rule is invalid, or
-   * `BadZone` if the zone is presigned
+   * @throws DnsError `BadJournal` if the journal is unusable, `BadName` or `BadRecord` if a rule is invalid,
+   * `BadZone` if the zone is presigned, or `TooLarge` from `checkMemory`
    */
   async add({ zone, journal: path, rules }: UpdatableZone, signal?: AbortSignal): Promise<void> {
     if (zone.presigned)
@@ -154,7 +155,12 @@ export class UpdateServer implements AsyncDisposable {
       );
     const policy = new UpdatePolicy(zone.origin, rules);
     const compactor = new ZoneCompactor(zone);
-    const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
+    const { journal, seen: known } = await UpdateJournal.open(this.#runtime, {
+      path,
+      zone,
+      signal,
+      checkMemory: this.#checkMemory,
+    });
     const seen = new ReplayCache(this.#runtime.clock, known);
     this.#replayMemory.caches.add(seen);
     const memory = this.#memory?.open(() => zone.tree.usedOctets + journal.usedBytes);

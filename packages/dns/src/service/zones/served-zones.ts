@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf, type Runtime } from "@meridian/runtime";
-import { dnsErrorText } from "../../dns-error.ts";
+import { DnsError, dnsErrorText } from "../../dns-error.ts";
 import {
   isNewerSerial,
   nextSerial,
@@ -179,6 +179,8 @@ export class ServedZones implements AsyncDisposable {
       } catch (error) {
         signal?.throwIfAborted();
         problems.push(`${at}: ${messageOf(error).replaceAll(diskPath(journal), () => journal)}`);
+        // The memory is exhausted, so the remaining journals would fail too.
+        if (error instanceof DnsError && error.code === "TooLarge") break;
       }
     }
     if (problems.length > 0) for (const origin of opened) await updates.remove(origin);
@@ -191,10 +193,15 @@ export class ServedZones implements AsyncDisposable {
    */
   async checkJournals(prepared: readonly PreparedZone[], problems: string[]): Promise<readonly string[]> {
     const torn: string[] = [];
+    const { checkMemory } = this.#options.limits;
     for (const { zone, journal, at } of journalsOf(prepared)) {
       const path = diskPath(journal);
       try {
-        const { wholeOctets, tornOctets } = await UpdateServer.checkJournal(this.#runtime, { zone, path });
+        const { wholeOctets, tornOctets } = await UpdateServer.checkJournal(this.#runtime, {
+          zone,
+          path,
+          checkMemory,
+        });
         if (tornOctets > 0)
           torn.push(
             `${at}: journal ${journal} ends with an incomplete update (${tornOctets} bytes at offset ${wholeOctets}), which is truncated at the next start`,

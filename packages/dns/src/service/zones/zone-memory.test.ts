@@ -70,3 +70,8 @@ test("new secondary zones need room before they have any records", () => {
     limitsOf({ live }).roomProblem({ secondaries, workerZones: 0 }) === undefined;
   assert.deepEqual([fits(100, 3_000), fits(100, 4_000), fits(256, 0)], [true, false, true]);
 });
+
+test("replayed journals must leave the least that a worker takes", () => {
+  assert.equal(limitsOf({ live: 244 }).workerProblem(), undefined);
+  assert.match(limitsOf({ live: 246 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
+});

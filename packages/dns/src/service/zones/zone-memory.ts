@@ -10,6 +10,7 @@ const baseBytes = 76 * mebibyte;
 const workerBytes = 12 * mebibyte;
 /** The most that a worker takes while it starts and warms up. */
 const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
+const workerStartBytesMin = 8 * mebibyte;
 /** Without its records, but with its first transfer. */
 const secondaryZoneBytes = 48 * 1024;
 const limitBytesMin = 16 * mebibyte;
@@ -39,6 +40,8 @@ export interface ZoneLimits {
    * @param pending the secondary zones that will be opened, and the zones for which UDP workers will be started
    */
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
+  /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
+  workerProblem(): string | undefined;
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
 }
@@ -100,6 +103,10 @@ export function zoneLimits(
       `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
     );
   };
+  const problemWith = (bytes: number): string | undefined =>
+    !isMeasured || bytes === 0 || hasRoom(memory, bytes)
+      ? undefined
+      : `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
   return {
     secondary,
     primary,
@@ -111,10 +118,9 @@ export function zoneLimits(
     roomProblem({ secondaries, workerZones }) {
       const threadBytes =
         workerZones === 0 ? 0 : forAllWorkers(workerStartBytes.base + workerZones * workerStartBytes.perZone);
-      const bytes = threadBytes + secondaries * secondaryZoneBytes;
-      if (!isMeasured || bytes === 0 || hasRoom(memory, bytes)) return undefined;
-      return `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
+      return problemWith(threadBytes + secondaries * secondaryZoneBytes);
     },
+    workerProblem: () => problemWith(forAllWorkers(workerStartBytesMin)),
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
     },
