@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { test } from "node:test";
 import { run } from "../../test/support/command.ts";
 import { dig } from "../../test/support/dig.ts";
@@ -14,6 +14,30 @@ import {
   untilLogged,
   zoneHead,
 } from "./harness.ts";
+
+/** Writes NAME.yaml for the zone NAME.test, and returns a function that sends it an update. */
+async function configureUpdates(
+  name: string,
+  zoneText: string,
+): Promise<{ readonly port: number; readonly send: (lines: readonly string[]) => Promise<boolean> }> {
+  const port = await freePort();
+  await writeFile(`${folder}/${name}.zone`, zoneText);
+  const updates = [{ key: "meridian-peers", match: "subdomain" }];
+  const zones = [{ origin: `${name}.test`, file: `${name}.zone`, journal: `${name}.updates`, updates }];
+  const config = {
+    listen: [`${server}:${port}`],
+    workers: 1,
+    tcp: { questionOctetsMax: 65_535 },
+    keys: [{ file: "peers.key" }],
+    zones,
+  };
+  await writeFile(`${folder}/${name}.yaml`, JSON.stringify(config));
+  const send = async (lines: readonly string[]): Promise<boolean> => {
+    const stdin = [`server ${server} ${port}`, `zone ${name}.test`, ...lines, "send", ""].join("\n");
+    return (await run("nsupdate", ["-v", "-t", "60", "-k", `${folder}/peers.key`], { stdin })).code === 0;
+  };
+  return { port, send };
+}
 
 await describeLimits("meridian dns", () => {
   test("a secondary refuses a zone over its limit, and serves its other zones", async () => {
@@ -80,22 +104,7 @@ await describeLimits("meridian dns", () => {
   });
 
   test("updates stop growing a zone at the memory limit, and the acknowledged ones survive a restart", async () => {
-    const port = await freePort();
-    await writeFile(`${folder}/dynamic.zone`, zoneHead);
-    const updates = [{ key: "meridian-peers", match: "subdomain" }];
-    const zones = [{ origin: "dynamic.test", file: "dynamic.zone", journal: "dynamic.updates", updates }];
-    const config = {
-      listen: [`${server}:${port}`],
-      workers: 1,
-      tcp: { questionOctetsMax: 65_535 },
-      keys: [{ file: "peers.key" }],
-      zones,
-    };
-    await writeFile(`${folder}/dynamic.yaml`, JSON.stringify(config));
-    const send = async (lines: readonly string[]): Promise<boolean> => {
-      const stdin = [`server ${server} ${port}`, "zone dynamic.test", ...lines, "send", ""].join("\n");
-      return (await run("nsupdate", ["-v", "-t", "60", "-k", `${folder}/peers.key`], { stdin })).code === 0;
-    };
+    const { port, send } = await configureUpdates("dynamic", zoneHead);
     const text = ` "${"x".repeat(250)}"`.repeat(8);
     const batch = (at: number): string[] => [
       `add b${at}.dynamic.test 60 A 192.0.2.2`,
@@ -118,5 +127,40 @@ await describeLimits("meridian dns", () => {
       [accepted, []],
     ] as const)
       assert.deepEqual((await dig({ server, port, name: `b${at}.dynamic.test` })).addresses, expected);
+  });
+
+  test("a small update to names with many records is refused, and applies in parts", async () => {
+    const names = Array.from({ length: 700 }, (_, at) => `h${at}.wide.test.`);
+    const records = names.flatMap((name) =>
+      Array.from({ length: 1_000 }, (_, at) => `${name} A 127.1.${at >> 8}.${at & 255}\n`),
+    );
+    const { send } = await configureUpdates("wide", zoneHead + records.join(""));
+    await using container = await start("dns --config /data/wide.yaml", 128);
+    await untilLogged(container, /^Serving/m);
+    const additions = names.map((name) => `add ${name} 60 TXT x`);
+    assert.equal(await send(additions), false);
+    assert.ok(await send(additions.slice(0, 50)), container.log());
+    await untilLogged(container, /memory limit of 128 MiB; .* split the update.*wide.test/);
+  });
+
+  test("a journal that does not fit under a lower limit is an error, and stays intact", async () => {
+    const { port, send } = await configureUpdates("lower", zoneHead);
+    const text = ` "${"x".repeat(250)}"`.repeat(240);
+    const lines = Array.from({ length: 1_200 }, (_, at) => `add h${at}.lower.test 60 TXT${text}\nsend`);
+    await using container = await start("dns --config /data/lower.yaml");
+    await untilLogged(container, /^Serving/m);
+    assert.ok(await send([...lines, "add last.lower.test 60 A 192.0.2.2"]));
+    assert.equal(await container.stop(), 0);
+    const journal = await readFile(`${folder}/lower.updates`);
+
+    await using lower = await start("dns --config /data/lower.yaml", 96);
+    await eventually("the server exits", () => assert.ok(!lower.running), { withinMs: 60_000 });
+    assert.equal(await lower.exited, 1, lower.log());
+    assert.match(lower.log(), /of zone lower.test, .* memory limit of 96 MiB; .* raise the memory limit/);
+    assert.ok(journal.equals(await readFile(`${folder}/lower.updates`)));
+
+    await using restarted = await start("dns --config /data/lower.yaml");
+    await untilLogged(restarted, /^Serving/m);
+    assert.deepEqual((await dig({ server, port, name: "last.lower.test" })).addresses, ["192.0.2.2"]);
   });
 });
