@@ -1,4 +1,4 @@
-import { createServer, type Socket } from "node:net";
+import { createServer, Socket } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
@@ -17,13 +17,17 @@ import { copyBytes, plainBytes } from "./bytes.ts";
 
 /** A connection is congested once this many bytes are unsent. */
 const unsentBytes = 64 * 1024;
+/** The most that a plain connection delivers at once, and so the most that a paused sink must keep. */
+const readBytes = 8 * 1024;
 
 /** Accepts connections and delivers their bytes synchronously. */
 export async function serveNodeStreams(options: StreamServerOptions, log: Logger): Promise<StreamServer> {
   let handshake = options.tls === undefined ? undefined : handshakeOf(options.tls);
   const open = new Set<NodeStreamConnection>();
-  const server = createServer({ ...tcpOptions, highWaterMark: unsentBytes });
-  server.on("connection", (socket) => {
+  const buffer = new Uint8Array(readBytes);
+  const server = createServer({ ...tcpOptions, highWaterMark: unsentBytes, pauseOnConnect: true });
+  server.on("connection", (accepted) => {
+    const socket = handshake === undefined ? readingInto(buffer, accepted) : accepted.resume();
     const connection = new NodeStreamConnection(socket, {
       handshake,
       onClosed: () => open.delete(connection),
@@ -46,6 +50,29 @@ export async function serveNodeStreams(options: StreamServerOptions, log: Logger
       await done;
     },
   };
+}
+
+/**
+ * Replaces a socket with one that emits views of a shared buffer, and does not read ahead. Otherwise each read allocates 64 KiB,
+ * and a thousand connections exhaust a small memory limit before the next garbage collection. Node.js has no `onread`
+ * option for servers, so the handle is moved to a new socket.
+ */
+function readingInto(buffer: Uint8Array, accepted: Socket): Socket {
+  const handle: unknown = Reflect.get(accepted, "_handle");
+  Reflect.set(accepted, "_handle", null);
+  const callback = (length: number): boolean => {
+    socket.emit("data", buffer.subarray(0, length));
+    return true;
+  };
+  const options = {
+    handle,
+    allowHalfOpen: accepted.allowHalfOpen,
+    writableHighWaterMark: unsentBytes,
+    onread: { buffer, callback },
+  };
+  const socket: Socket = new Socket(options);
+  // The server counts the connection until then.
+  return socket.once("close", () => accepted.destroy());
 }
 
 interface Handshake {
