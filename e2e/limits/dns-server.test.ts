@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { readFile, writeFile } from "node:fs/promises";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { run } from "../../test/support/command.ts";
 import { dig } from "../../test/support/dig.ts";
@@ -88,6 +89,43 @@ await describeLimits("meridian dns", () => {
       await untilLogged(container, new RegExp(`(configuration reloaded[^]*){${count}}`));
       assert.deepEqual(await served(), [`192.0.2.${2 + count}`]);
     }
+  });
+
+  test("1,000 clients that pipeline queries over TCP and do not read fit under 128 MiB", async () => {
+    const port = await freePort();
+    await writeFile(`${folder}/tcp.zone`, zoneHead);
+    const zones = [{ origin: "test", file: "tcp.zone" }];
+    const config = {
+      listen: [`${server}:${port}`],
+      workers: 1,
+      tcp: { connectionsPerClientMax: 1_000 },
+      zones,
+    };
+    await writeFile(`${folder}/tcp.yaml`, JSON.stringify(config));
+    await using container = await start("dns --config /data/tcp.yaml", 128);
+    await untilLogged(container, /^Serving/m);
+    const query = Buffer.from(
+      "001a" + "000100000001000000000000" + "03777777047465737400" + "00010001",
+      "hex",
+    );
+    const queries = Buffer.concat(Array.from({ length: 10_000 }, () => query));
+    const sockets = Array.from({ length: 1_000 }, () =>
+      connect(port, server)
+        .on("error", () => {})
+        .pause(),
+    );
+    try {
+      await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.write(queries, resolve))));
+      await eventually("a new connection is answered", async () => {
+        assert.equal(
+          (await run("dig", [`@${server}`, "-p", `${port}`, "+tcp", "+short", "www.test"])).stdout.trim(),
+          "192.0.2.1",
+        );
+      });
+    } finally {
+      for (const socket of sockets) socket.destroy();
+    }
+    assert.ok(container.running, container.log());
   });
 
   test("thousands of small zones are refused if the UDP worker would not fit beside them", async () => {

@@ -16,6 +16,10 @@ import type { TcpSlices } from "./tcp-slices.ts";
 
 /** Limit on concurrent deferred requests per connection. Reading pauses at the limit. */
 const requestsMax = 8;
+/** The unsent responses of a client that does not read, and the buffers that they were written in. */
+const congestedBytes = 256 * 1024;
+/** Unprocessed input counts this many times, because a paused TLS socket still reads ahead. */
+const unprocessedFactors = { tcp: 1, tls: 8 };
 
 export interface TcpSessionHost {
   readonly answer: AnswerDatagram;
@@ -31,6 +35,8 @@ export interface TcpSessionHost {
   readonly questionsMax: number;
   /** Called after a read that completed at least one query, with their number. */
   readonly onActive: (session: TcpSession, questions: number) => void;
+  /** Called with each change of `bufferedBytes`. It may reset any session. */
+  readonly onBuffered: (changeBytes: number) => void;
   readonly onClose: (session: TcpSession) => void;
 }
 
@@ -53,6 +59,8 @@ export class TcpSession implements StreamSink {
   queryCount = 0;
   /** Monotonic time at which the client stopped reading responses, or `undefined`. */
   congestedSinceMs: number | undefined;
+  /** An estimate of the memory that its pending queries and their responses take. 0 once it has ended. */
+  bufferedBytes = 0;
   /** The remote end, to which connection limits apply. For a proxied connection, this is the proxy. */
   readonly peer: DatagramClient;
   readonly proxied: boolean;
@@ -74,6 +82,9 @@ export class TcpSession implements StreamSink {
   #unprocessed: Uint8Array | undefined;
   #awaitsSlice = false;
   #requests = 0;
+  #requestBytes = 0;
+  /** Whether the congestion began with answers to queries. Transfers are often congested, and have their own limits. */
+  #hasUnsentAnswers = false;
   #abort: AbortController | undefined;
   #onDrain: (() => void)[] = [];
   #peerEnded = false;
@@ -103,10 +114,12 @@ export class TcpSession implements StreamSink {
     if (this.end !== undefined || this.#sentEnd) return;
     if (this.#awaitsProxy) this.#readProxyHeader(octets);
     else this.#read(octets);
+    this.#countBuffers();
   }
 
   onDrain(): void {
     this.congestedSinceMs = undefined;
+    this.#hasUnsentAnswers = false;
     for (const resolve of this.#onDrain.splice(0)) resolve();
     this.#resumeReading();
   }
@@ -120,6 +133,7 @@ export class TcpSession implements StreamSink {
     this.end ??= this.#sentEnd ? "clean" : "reset";
     this.#abort?.abort();
     this.#unprocessed = undefined;
+    this.#countBuffers();
     for (const resolve of this.#onDrain.splice(0)) resolve();
     this.#host.onClose(this);
   }
@@ -132,7 +146,19 @@ export class TcpSession implements StreamSink {
 
   reset(reason: "reset" | "evicted" | "expired"): void {
     this.end ??= reason;
+    this.#unprocessed = undefined;
+    this.#countBuffers();
     this.#connection.destroy();
+  }
+
+  #countBuffers(): void {
+    const unprocessedBytes = unprocessedFactors[this.transport] * (this.#unprocessed?.length ?? 0);
+    const inputBytes = (this.#partial?.length ?? 0) + unprocessedBytes;
+    const outputBytes = this.#hasUnsentAnswers ? congestedBytes : 0;
+    const bytes = this.end === undefined ? inputBytes + this.#requestBytes + outputBytes : 0;
+    const changeBytes = bytes - this.bufferedBytes;
+    this.bufferedBytes = bytes;
+    if (changeBytes !== 0) this.#host.onBuffered(changeBytes);
   }
 
   #readProxyHeader(octets: Uint8Array): void {
@@ -255,12 +281,14 @@ export class TcpSession implements StreamSink {
     if (answered !== deferred) return true;
     const requests = this.#host.requests();
     if (requests === undefined) return false;
-    void this.#serve(requests, octets.slice(at, at + length));
+    // A message without its length prefix was assembled in its own buffer.
+    void this.#serve(requests, at === 0 ? octets : octets.slice(at, at + length));
     return true;
   }
 
   async #serve(requests: RequestPipeline, message: Uint8Array): Promise<void> {
     this.#requests++;
+    this.#requestBytes += message.length;
     this.#abort ??= new AbortController();
     const { signal } = this.#abort;
     try {
@@ -278,14 +306,17 @@ export class TcpSession implements StreamSink {
       this.reset("reset");
     }
     this.#requests--;
+    this.#requestBytes -= message.length;
     this.activeMs = this.#host.monotonicMs();
     this.#resumeReading();
     this.#endIfDone();
   }
 
   #flush(): void {
+    const wasCongested = this.congestedSinceMs !== undefined;
     this.#host.output.flush(this.#connection);
     this.#checkCongestion();
+    if (!wasCongested) this.#hasUnsentAnswers = this.congestedSinceMs !== undefined;
   }
 
   #checkCongestion(): void {
@@ -298,12 +329,14 @@ export class TcpSession implements StreamSink {
   }
 
   #resumeReading(): void {
-    if (this.end !== undefined || this.#mustWait) return;
-    const unprocessed = this.#unprocessed;
-    this.#unprocessed = undefined;
-    this.#connection.resume();
-    if (unprocessed !== undefined) this.#read(unprocessed);
-    this.#endIfDone();
+    if (this.end === undefined && !this.#mustWait) {
+      const unprocessed = this.#unprocessed;
+      this.#unprocessed = undefined;
+      this.#connection.resume();
+      if (unprocessed !== undefined) this.#read(unprocessed);
+      this.#endIfDone();
+    }
+    this.#countBuffers();
   }
 
   /** After a half-close or a drain, closes our side once all responses are sent. */

@@ -380,3 +380,26 @@ test("during shutdown, sends pending responses and advertises a keepalive timeou
   assert.equal(peer.frames.length, 3);
   assert.equal(peer.state, "ended");
 });
+
+test("the connections that buffer the most are evicted once all hold 8 MiB", async () => {
+  const { sim, server, connect } = await start({
+    tcp: { connectionsPerClientMax: 1_000, questionOctetsMax: 65_535 },
+  });
+  const small = await connect("10.0.1.2");
+  await sim.complete(small.connection.write(www.subarray(0, 5)));
+  const large: Peer[] = [];
+  for (let count = 0; count < 140; count++) {
+    large.push(await connect());
+    await sim.complete(large.at(-1)!.connection.write(Uint8Array.of(0xff, 0xff, 0)));
+  }
+  await sim.complete(small.connection.write(www.subarray(5)));
+  await settle(sim);
+  assert.deepEqual([small.frames.length, server.counters.tcpEvicted], [1, 12]);
+
+  for (const { connection } of large) connection.destroy();
+  await settle(sim);
+  const later = await connect();
+  await sim.complete(later.connection.write(Uint8Array.of(0xff, 0xff, 0)));
+  await settle(sim);
+  assert.equal(server.counters.tcpEvicted, 12);
+});

@@ -13,6 +13,8 @@ export const congestedMs = 10_000;
 const crowdedShare = 0.75;
 const crowdedIdleMs = 3_000;
 const sweepMs = 1_000;
+/** The limit on all connections' buffers. A few clients can pipeline much, but not all at once. */
+const bufferedBytesMax = { perConnection: 8 * 1024, atLeast: 8 * 2 ** 20 };
 
 /** Resource limits for TCP and TLS connections. */
 export interface TcpLimits {
@@ -20,7 +22,8 @@ export interface TcpLimits {
   readonly idleMs?: number;
   /**
    * The connection limit across all endpoints. At the limit, a new connection evicts the longest idle one. Default
-   * 1,000.
+   * 1,000. Their pending queries and unsent answers may take 8 KiB times this limit, and at least 8 MiB. Above that, the
+   * connection that holds the most is evicted.
    */
   readonly connectionsMax?: number;
   /** The connection limit for each IPv4 address or IPv6 /64. Trusted proxies are exempt. Default 100. */
@@ -37,7 +40,7 @@ export interface TcpCounters {
   tcpConnections: number;
   /** Connections currently open. */
   tcpOpen: number;
-  /** Connections closed to make room for a new one. */
+  /** Connections closed to make room for a new one, or for the buffers of the others. */
   tcpEvicted: number;
   /** Connections closed because they were idle or did not read their responses. */
   tcpExpired: number;
@@ -76,6 +79,7 @@ export class TcpSessions {
   /** Ordered by last activity, longest idle first. */
   readonly #sessions = new Set<TcpSession>();
   readonly #perClient = new Map<string, number>();
+  #bufferedBytes = 0;
   #crowded = false;
   #draining = false;
   #stopSweep: (() => void) | undefined;
@@ -98,6 +102,7 @@ export class TcpSessions {
       frameOctetsMax: limits.questionOctetsMax ?? 16 * 1024,
       questionsMax: limits.questionsMax ?? Infinity,
       onActive: (session, questions) => this.#recordActivity(session, questions),
+      onBuffered: (changeBytes) => this.#addBufferedBytes(changeBytes),
       onClose: (session) => this.#remove(session),
     };
     options.onIdleMs(this.#idleMs);
@@ -149,6 +154,18 @@ export class TcpSessions {
     else this.counters.tcpQuestions += questions;
     if (!this.#sessions.delete(session)) return;
     this.#sessions.add(session);
+  }
+
+  #addBufferedBytes(changeBytes: number): void {
+    const { perConnection, atLeast } = bufferedBytesMax;
+    this.#bufferedBytes += changeBytes;
+    if (changeBytes < 0 || this.#bufferedBytes <= Math.max(atLeast, perConnection * this.#connectionsMax))
+      return;
+    // It holds at least as much as was added, so one is enough.
+    let largest: TcpSession | undefined;
+    for (const session of this.#sessions)
+      if (session.bufferedBytes > (largest?.bufferedBytes ?? 0)) largest = session;
+    if (largest !== undefined) this.#close(largest, "evicted");
   }
 
   /** Stops tracking a session. Safe to call more than once. */
