@@ -87,6 +87,8 @@ export class HttpConnections {
     return (bytes) => {
       if (connection === undefined || connection.socket.destroyed) return;
       this.#addBytes(connection, bytes);
+      // An upload is progress too.
+      if (bytes > 0) this.touch(client);
       if (this.#bufferedBytes <= this.#limits.bufferedBytesMax) return;
       let largest = connection;
       for (const each of this.#connections.values())
