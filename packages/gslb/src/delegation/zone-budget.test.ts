@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
-import { openZoneHarness } from "../testdata/zone-harness.ts";
+import { FakeProvider, openZoneHarness } from "../testdata/zone-harness.ts";
 import { conditionOf, zoneDelegation } from "../testdata/zone-samples.ts";
 
 const memoryBytes = 80 * 2 ** 20;
@@ -125,8 +125,8 @@ test("served zones share the memory for peers equally, and keep their known peer
   setPeers(1);
   const { controller, members, objects, settle } = await start(numbered(8), options);
   for (const [delegated, known] of [
-    [16, 16],
-    [17, 16],
+    [21, 21],
+    [22, 21],
   ] as const) {
     setPeers(delegated);
     controller.enqueueAll();
@@ -138,6 +138,33 @@ test("served zones share the memory for peers equally, and keep their known peer
   }
   assert.match(
     conditionOf(objects.get("z0"), "Programmed"),
-    /^False TooManyPeers: .* 17 peers, and the limit is 16; .* raise the operator's memory limit/,
+    /^False TooManyPeers: .* 22 peers, and the limit is 21; .* raise the operator's memory limit/,
   );
+});
+
+for (const provider of [undefined, new FakeProvider()])
+  test(`a first start ${provider ? "with" : "without"} a provider refuses zones rather than serve them without their peers`, async () => {
+    const { setPeers, options } = dynamicFleet(20);
+    setPeers(12);
+    const { served, members, settle } = await start(numbered(20), { ...options, provider });
+    await settle(60_000);
+    assert.ok(served.zones.length >= 7 && served.zones.length <= 11, served.zones.join());
+    assert.deepEqual(new Set(served.zones.map((zone) => members.of(zone).length)), new Set([12]));
+  });
+
+test("a refused zone that another finalizer holds is not reconciled endlessly after peers have left", async (context) => {
+  const { setPeers, options } = dynamicFleet(8);
+  setPeers(12);
+  const zones = numbered(8);
+  const { controller, objects, change, settle } = await start(zones.slice(0, 7), options);
+  objects.set("z7", zones[7]!);
+  change("z7", (zone) => zone);
+  await settle();
+  const terminating = { finalizers: ["example.com/other"], deletionTimestamp: "2026-01-01T00:00:00Z" };
+  change("z7", (zone) => ({ ...zone, metadata: { ...zone.metadata, ...terminating } }));
+  const enqueue = context.mock.method(controller.controller, "enqueue", { times: 1_000 });
+  setPeers(10);
+  controller.enqueueAll();
+  await settle(60_000);
+  assert.ok(enqueue.mock.callCount() < 20, `${enqueue.mock.callCount()} enqueues`);
 });

@@ -5,15 +5,11 @@ import type { OperatorConfig } from "../config/operator-config.ts";
 import type { BudgetReading } from "../resources/budget-reading.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { isDelegationOf } from "./configured-zones.ts";
-import { delegatedPairs } from "./delegated-zones-annotation.ts";
 
 /** The peak memory of a zone without hosts. Publishing it to peers doubles that, and each peer adds its session. */
 const zoneBytes = { alone: 384 * 1024, withPeers: 672 * 1024, perPeer: 128 * 1024 };
-
-/** How many peers each served zone may have, because a zone is not refused when it gains peers. */
-export function peersPerZoneMax(memoryBytes: number | undefined, zoneCount: number): number {
-  return Math.floor(usableBytesOf(memoryBytes ?? Infinity) / zoneBytes.perPeer / zoneCount);
-}
+/** With less memory per peer and zone, a start while the peers are down can exhaust the heap. */
+const sessionBytesMin = 96 * 1024;
 
 /** A ZoneDelegation. An invalid one takes room too, because its earlier zone may still be served. */
 interface Candidate {
@@ -96,8 +92,24 @@ export class ZoneBudget {
     return this.#refused.has(name);
   }
 
-  /** Whether refused zones may fit now, because peers have left. */
-  get hasNewRoom(): boolean {
+  /**
+   * How many peers a zone may have, because a served zone is not refused when it gains some. Zones that were never served
+   * do not count: they are refused instead, once a status shows how many peers there are.
+   */
+  get peersPerZoneMax(): number {
+    let keptCount = 0;
+    for (const { isKept } of this.#candidates.values()) keptCount += Number(isKept);
+    return Math.floor(this.#limitBytes / sessionBytesMin / Math.max(1, keptCount));
+  }
+
+  /** Returns true once each time that refused zones may fit because peers have left. */
+  takeNewRoom(): boolean {
+    if (!this.#hasNewRoom) return false;
+    this.#zonesMaxAtRefusal = this.#room().zonesMax;
+    return true;
+  }
+
+  get #hasNewRoom(): boolean {
     return this.#refused.size > 0 && this.#room().zonesMax > this.#zonesMaxAtRefusal;
   }
 
@@ -112,7 +124,7 @@ export class ZoneBudget {
    * same objects.
    */
   isDecision(old: ZoneDelegation, zone: ZoneDelegation): boolean {
-    if (this.hasNewRoom) return true;
+    if (this.#hasNewRoom) return true;
     if (this.#refused.size === 0 && this.#candidates.size <= this.#room().zonesMax) return false;
     return wasServed(old) !== wasServed(zone) || acceptance(old)?.reason !== acceptance(zone)?.reason;
   }
@@ -148,8 +160,11 @@ function acceptance({ status }: ZoneDelegation): Condition | undefined {
   return findCondition(status?.conditions, "Accepted");
 }
 
-/** k8gb writes no conditions, and an object that has become invalid keeps its DNS servers. */
+/**
+ * k8gb writes no conditions, and an object that has become invalid keeps its DNS servers. The annotation of delegated zones
+ * does not count, because it is written before the peers are known.
+ */
 function wasServed(zone: ZoneDelegation): boolean {
   const hasServers = (zone.status?.dnsServers?.length ?? 0) > 0;
-  return acceptance(zone)?.status === "True" || hasServers || delegatedPairs(zone).length > 0;
+  return acceptance(zone)?.status === "True" || hasServers;
 }

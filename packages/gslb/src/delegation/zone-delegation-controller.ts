@@ -171,7 +171,7 @@ export class ZoneDelegationController {
   }
 
   async #reconcile(name: string, signal: AbortSignal): Promise<Requeue | undefined> {
-    if (this.#options.budget?.hasNewRoom === true) this.#enqueueUnserved();
+    if (this.#options.budget?.takeNewRoom() === true) this.#enqueueUnserved();
     const zone = this.#options.cache.zones.lister.get(name);
     if (zone === undefined) {
       // An object from DNS_ZONES is recreated and may still be delegated, so keep serving its zone.

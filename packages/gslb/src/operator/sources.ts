@@ -14,7 +14,7 @@ import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
 import { lookUpDelegation } from "../delegation/discovery/parent-delegation.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { peersPerZoneMax, ZoneBudget } from "../delegation/zone-budget.ts";
+import { ZoneBudget } from "../delegation/zone-budget.ts";
 import { TrafficTracker } from "../fleet/traffic-tracker.ts";
 import { GeoLoader } from "../geoip/geo-loader.ts";
 import { GraceStore } from "../grace/grace-store.ts";
@@ -183,7 +183,10 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     memory: networkBudgets?.["peer-zones"],
   });
   const areDynamic = config.areGeoTagsDynamic;
-  const peersThatFit = (): number => peersPerZoneMax(config.budget?.memoryBytes, servedZones.zones.length);
+  const zoneBudget =
+    config.budget &&
+    new ZoneBudget(runtime.log, { limits: config.budget, configured: config.zones, zones: cache.zones });
+  const peersThatFit = zoneBudget && (() => zoneBudget.peersPerZoneMax);
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic, peersThatFit });
   members.on("change", () => cacheBudget?.setPeerCount(members.peerCount));
   const servedZones = new ServedZones({ peers, members, config });
@@ -269,9 +272,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
   return {
     cache,
     budget,
-    zoneBudget:
-      config.budget &&
-      new ZoneBudget(runtime.log, { limits: config.budget, configured: config.zones, zones: cache.zones }),
+    zoneBudget,
     networkBudgets,
     endpointAdmission,
     events,

@@ -10,7 +10,7 @@ import type { OwnAddresses } from "../delegation/discovery/own-dns-addresses.ts"
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 import { ServedZones } from "../delegation/served-zones.ts";
-import { peersPerZoneMax, ZoneBudget, type ZoneBudgetOptions } from "../delegation/zone-budget.ts";
+import { ZoneBudget, type ZoneBudgetOptions } from "../delegation/zone-budget.ts";
 import { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 import type { ZonePair } from "../names/zone-names.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
@@ -91,7 +91,10 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     values: () => new Map(Array.from(objects, ([name, zone]) => [name, summaryOf(zone)])).values(),
   });
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
-  const peersThatFit = (): number => peersPerZoneMax(options.memoryBytes, served.zones.length);
+  const budget =
+    config.budget &&
+    new ZoneBudget(runtime.log, { limits: config.budget, configured: config.zones, zones: { addSummaries } });
+  const peersThatFit = budget && (() => budget.peersPerZoneMax);
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic, peersThatFit });
   const served = new ServedZones({
     peers: { addZone() {}, removeZone() {}, setPeers() {} },
@@ -141,13 +144,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     served,
-    budget:
-      config.budget &&
-      new ZoneBudget(runtime.log, {
-        limits: config.budget,
-        configured: config.zones,
-        zones: { addSummaries },
-      }),
+    budget,
     drains: () => options.drains ?? [],
     config,
     members,

@@ -16,7 +16,7 @@ export interface SliceCounts {
   readonly portsJson: string | undefined;
 }
 
-/** About 10 ports. The budget does not count what is kept of omitted objects, so that must stay small. */
+/** About 8 ports. The budget does not count what is kept of omitted objects, so that must stay small. */
 const portsLengthMax = 512;
 
 export function sliceCounts(slice: EndpointSlice): SliceCounts {

@@ -10,7 +10,7 @@ export interface ZoneMembersOptions {
   /** Whether clusters other than the configured ones may join. */
   readonly areDynamic: boolean;
   /** How many peers a zone has memory for. Default: any number. */
-  readonly peersThatFit?: () => number;
+  readonly peersThatFit?: (() => number) | undefined;
 }
 
 /** Limit on reported but unconfirmed geo tags, because forged NOTIFYs can name any number of them. */
