@@ -5,7 +5,7 @@ import type { Zone } from "../zone/zone.ts";
 import type { ZoneMemory } from "./transfer-memory.ts";
 
 /** Compact early, because the copy must still fit beside the zone. */
-export const compactFreeShare: number = 1 / 8;
+const compactFreeShare = 1 / 8;
 
 /** Reclaims the blocks that changes have freed, which only records of the same size can reuse. */
 export class ZoneCompactor {
@@ -22,10 +22,18 @@ export class ZoneCompactor {
     return Math.max(0, this.#zone.tree.freeOctets - this.builtFreeBytes);
   }
 
+  /** Whether enough is reclaimable to be worth a compaction. */
+  get isSparse(): boolean {
+    return this.#zone.tree.isSparse(this.#freeShare);
+  }
+
+  get #freeShare(): number {
+    return compactFreeShare + this.builtFreeBytes / this.#zone.tree.usedOctets;
+  }
+
   async compactIfSparse(clock: Clock, memory: ZoneMemory | undefined): Promise<void> {
+    if (!this.isSparse) return;
     const zone = this.#zone;
-    const freeShare = compactFreeShare + this.builtFreeBytes / zone.tree.usedOctets;
-    if (!zone.tree.isSparse(freeShare)) return;
     const copyBytes = zone.tree.usedOctets - this.reclaimableBytes;
     try {
       // Checked first, because a failed `hold` causes a garbage collection.
@@ -33,7 +41,7 @@ export class ZoneCompactor {
       // What the copy releases is measured from the zone's size at the previous `release`.
       memory?.release();
       memory?.hold(copyBytes);
-      await new WorkSlices(clock).finish(zone.compactInSteps(freeShare));
+      await new WorkSlices(clock).finish(zone.compactInSteps(this.#freeShare));
       this.builtFreeBytes = zone.tree.freeOctets;
     } catch (error) {
       // Without room for the copy, the zone stays as it is.

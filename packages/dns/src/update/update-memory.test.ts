@@ -96,14 +96,29 @@ test("a zone whose records keep changing size is compacted, and its old memory i
 });
 
 test("a zone without room for compaction stops growing from smaller records, but accepts deletions", async () => {
-  const fixture = await openFixture({ text, memory: limit(limitBytes) });
+  const memory = limit(12 * 2 ** 20);
+  const fixture = await openFixture({ text, memory });
   const { zone, update } = fixture;
-  assert.equal(await shrink(fixture, 100, 10), rcode.refused);
-  assert.ok(zone.tree.usedOctets <= limitBytes, `${zone.tree.usedOctets}`);
+  assert.equal(await shrink(fixture, 4_000, 10), rcode.refused);
+  assert.ok(zone.tree.usedOctets <= memory.limitBytes, `${zone.tree.usedOctets}`);
   const names = Array.from({ length: 50 }, (_, at) => `h${at}.u.test`);
   const sameSize = (name: string) => add(name, "TXT", dataOf(zone, name, "TXT")[0]!.replace("x", "y"));
   assert.equal(await update(...names.flatMap((name) => [remove(name), sameSize(name)])), rcode.noError);
   assert.equal(await update(...names.map(remove)), rcode.noError);
+});
+
+test("a full zone that is too small to compact accepts the deletion of one address", async () => {
+  const memory = limit(limitBytes);
+  const { zone, update } = await openFixture({ text: `${text}old A 192.0.2.3\n`, memory });
+  const names = Array.from({ length: 200 }, (_, at) => `_acme-challenge.h${at}.u.test`);
+  assert.equal(await update(...names.map((name) => add(name, "TXT", "x".repeat(43)))), rcode.noError);
+  memory.open(() => limitBytes);
+  assert.equal(await update(...names.map(remove)), rcode.noError);
+  assert.equal(
+    await update({ kind: "deleteRecord", name: "old.u.test", type: "A", data: "192.0.2.3" }),
+    rcode.noError,
+  );
+  assert.deepEqual(dataOf(zone, "old.u.test", "A"), ["192.0.2.2"]);
 });
 
 test("a large entry stops taking room once its records are deleted", async () => {

@@ -1,14 +1,10 @@
-import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { typeNs, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, type Name } from "../name/name.ts";
-import { mebibytes, type ZoneMemory } from "../transfer/transfer-memory.ts";
-import { compactFreeShare, type ZoneCompactor } from "../transfer/zone-compactor.ts";
+import type { ZoneMemory } from "../transfer/transfer-memory.ts";
+import type { ZoneCompactor } from "../transfer/zone-compactor.ts";
 import { wireSetsIn, wireSetsOf } from "../zone/tree-sets.ts";
 import type { WireSet } from "../zone/wire-set.ts";
 import type { PreparedChanges, Zone } from "../zone/zone.ts";
-
-/** The size of an empty zone's memory, so less is not worth a refusal. */
-const reclaimableBytesMin = 16 * 1024;
 
 /** @throws DnsError `TooLarge` if the changes need more memory, and the zone would then exceed its share */
 export function checkGrowth(
@@ -34,20 +30,12 @@ export function checkGrowth(
     added.set(before, (added.get(before) ?? 0) - 1).set(after, (added.get(after) ?? 0) + 1);
   }
   // A freed block is reused only at the same size, so smaller records also take more memory until a compaction.
-  const { reclaimableBytes } = compactor;
-  const isSparse = reclaimableBytes > Math.max(reclaimableBytesMin, tree.usedOctets * compactFreeShare);
   const hasNewSizes = [...added].some(([bytes, count]) => bytes > 0 && count > 0);
-  if (newBytes <= oldBytes && !(isSparse && hasNewSizes)) return;
+  if (newBytes <= oldBytes && !(compactor.isSparse && hasNewSizes)) return;
   // Deleting records must make room, although not all freed blocks will be reused.
   const reusableBytes = Math.min(tree.freeOctets, tree.usedOctets / 8);
-  try {
-    // An owner's new block is allocated before its old one is freed.
-    memory.checkGrowth(newBytes - reusableBytes);
-  } catch (error) {
-    if (!isSparse) throw error;
-    const restart = `A restart reclaims ${mebibytes(reclaimableBytes)} MiB freed by earlier updates`;
-    throw new DnsError("TooLarge", `${dnsErrorText(error)}. ${restart}`);
-  }
+  // An owner's new block is allocated before its old one is freed.
+  memory.checkGrowth(newBytes - reusableBytes);
 }
 
 /** Estimates the memory of an owner. */
