@@ -195,7 +195,7 @@ async function openZones(count: number, memory: TransferMemory) {
     for await (const answer of server.handle({ ...request, message, signature })) return answer[3]! & 15;
     throw new Error("no response");
   };
-  return { sim, clock: runtime.clock, server, send, writes };
+  return { sim, clock: runtime.clock, server, send, writes, zones };
 }
 
 const servFail = 2;
@@ -209,6 +209,27 @@ test("the queues of all zones share a limit in bytes, and few large updates are 
   assert.deepEqual(codes, [...Array<number>(66).fill(rcode.noError), ...Array<number>(34).fill(servFail)]);
   assert.ok(writes.activeMax > 1 && writes.activeMax <= 3, `${writes.activeMax}`);
   assert.equal(await sim.complete(send(messages[99]!, 100)), rcode.noError, "a retransmission applies");
+});
+
+test("an update that does not fit during another zone's compaction can be retransmitted", async (context) => {
+  let bytes = Infinity;
+  const memory = new TransferMemory({ limitBytes: () => bytes, remedy: "" });
+  const { sim, clock, send, zones } = await openZones(2, memory);
+  const { zone } = zones[0]!;
+  const name = "large.z0.test";
+  zone.replace(new Map([[name, [{ name, type: "TXT", ttl: 60, data: [txt(200)] }]]]), { serial: 2 });
+  context.mock.method(zone.tree, "isSparse", () => true);
+  context.mock.method(WorkSlices.prototype, "finish", () => clock.sleep(1_000));
+  const notes = context.mock.method(UpdateJournal.prototype, "note");
+  assert.equal(await sim.complete(send(addText(0, "x"))), rcode.noError);
+  await sim.complete(clock.sleep(10));
+  bytes = memory.usedBytes;
+  assert.equal(await sim.complete(send(addText(1, "x"), 100)), servFail);
+  assert.equal(notes.mock.callCount(), 0, "the result is not journaled");
+  await sim.complete(clock.sleep(1_000));
+  assert.equal(await sim.complete(send(addText(1, "x"), 100)), rcode.noError);
+  bytes = 1;
+  assert.equal(await sim.complete(send(addText(1, "y"))), rcode.refused);
 });
 
 test("the replay caches of all zones share the limit, and forget nothing before it expires", async () => {

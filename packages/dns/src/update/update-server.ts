@@ -112,6 +112,8 @@ export class UpdateServer implements AsyncDisposable {
   readonly #targets = new Map<string, Target>();
   #waitingBytes = 0;
   #workBytes = 0;
+  /** The number of zones that are being compacted. */
+  #compactions = 0;
   /** Set while an update that exceeds `workBytesMax` is written. The others wait for it. */
   #busy: Promise<unknown> | undefined;
 
@@ -314,11 +316,13 @@ export class UpdateServer implements AsyncDisposable {
       change = this.#draft(target, signed, work);
     } catch (error) {
       if (!(error instanceof DnsError && error.code === "TooLarge")) throw error;
+      if (this.#compactions > 0) return failDuringCompaction(signed.onRefused);
       signed.onRefused("the update touches too many records", {
         problem: `with the records of the names in the update, ${error.message}, or split the update`,
       });
       change = rcode.refused;
     }
+    if (change === rcode.servFail) return change;
     if (typeof change === "number") {
       // Journal outcomes that depend on the zone's state, because a later replay of the update could succeed.
       const dependsOnZoneState = change !== rcode.formErr && change !== rcode.notZone;
@@ -388,6 +392,7 @@ export class UpdateServer implements AsyncDisposable {
     try {
       if (memory !== undefined) checkGrowth(prepared, { zone, memory, compactor });
     } catch (error) {
+      if (this.#compactions > 0) return failDuringCompaction(onRefused);
       onRefused("the update would make the zone too large", { problem: dnsErrorText(error) });
       journal.reclaim();
       return rcode.refused;
@@ -395,11 +400,22 @@ export class UpdateServer implements AsyncDisposable {
     return { ...change, prepared };
   }
 
+  async #compactZone({ memory, compactor }: Target): Promise<void> {
+    if (!compactor.isSparse) return;
+    this.#compactions++;
+    try {
+      await compactor.compactIfSparse(this.#runtime.clock, memory);
+    } finally {
+      this.#compactions--;
+    }
+  }
+
   /** A failed compaction is only logged, because the updates are already durable. */
-  async #compact({ journal, zone, seen, memory, compactor }: Target): Promise<void> {
+  async #compact(target: Target): Promise<void> {
+    const { journal, zone, seen } = target;
     const { clock } = this.#runtime;
     try {
-      await compactor.compactIfSparse(clock, memory);
+      await this.#compactZone(target);
       await journal.compactIfLarge({ slices: new WorkSlices(clock), seen: seen.known() });
     } catch (error) {
       this.#runtime.log.warn("failed to compact the update journal; retrying after the next update", {
@@ -408,4 +424,10 @@ export class UpdateServer implements AsyncDisposable {
       });
     }
   }
+}
+
+/** The update may fit once the compaction ends. Unlike REFUSED, SERVFAIL is neither cached nor journaled. */
+function failDuringCompaction(onRefused: SignedUpdate["onRefused"]): number {
+  onRefused("the update does not fit in memory while another zone is compacted");
+  return rcode.servFail;
 }
