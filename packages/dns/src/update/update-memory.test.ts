@@ -95,6 +95,28 @@ test("a zone whose records keep changing size is compacted, and its old memory i
   assert.equal(fixture.zone.nameCount, 1_003);
 });
 
+test("a zone is not compacted while an outgoing transfer reads it", async () => {
+  const fixture = await openFixture({ text, memory: limit(32 * 2 ** 20) });
+  const { zone, update, sim, node } = fixture;
+  const { tree } = zone;
+  const isReplacedAfterUpdate = async (): Promise<boolean> => {
+    assert.equal(await update(remove("old.u.test")), rcode.noError);
+    await sim.complete(node.runtime.clock.sleep(1_000));
+    return zone.tree !== tree;
+  };
+  {
+    // Blocks count as free only after the last snapshot ends, so make the zone sparse under an earlier one.
+    using _earlier = zone.snapshot();
+    assert.equal(await shrink(fixture, 1_000, 7), rcode.noError);
+    await isReplacedAfterUpdate();
+  }
+  {
+    using _transfer = zone.snapshot();
+    assert.equal(await isReplacedAfterUpdate(), false);
+  }
+  assert.equal(await isReplacedAfterUpdate(), true);
+});
+
 test("a zone without room for compaction stops growing from smaller records, but accepts deletions", async () => {
   const memory = limit(12 * 2 ** 20);
   const fixture = await openFixture({ text, memory });

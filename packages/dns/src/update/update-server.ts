@@ -400,8 +400,9 @@ export class UpdateServer implements AsyncDisposable {
     return { ...change, prepared };
   }
 
-  async #compactZone({ memory, compactor }: Target): Promise<void> {
-    if (!compactor.isSparse) return;
+  async #compactZone({ zone, memory, compactor }: Target): Promise<void> {
+    // An outgoing transfer would keep the replaced tree in memory, uncounted.
+    if (!compactor.isSparse || zone.tree.isPinned) return;
     this.#compactions++;
     try {
       await compactor.compactIfSparse(this.#runtime.clock, memory);

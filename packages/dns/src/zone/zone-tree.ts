@@ -235,6 +235,10 @@ export class ZoneTree {
     this.#put(change.name, this.#store(change.words));
   }
 
+  get isPinned(): boolean {
+    return this.#pins.size > 0;
+  }
+
   /** Keeps the current content readable until `unpin`. */
   pin(): Pin {
     const pin: Pin = { head: this.#head, before: new Map() };
