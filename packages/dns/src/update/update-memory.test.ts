@@ -143,6 +143,20 @@ test("a full zone that is too small to compact accepts the deletion of one addre
   assert.deepEqual(dataOf(zone, "old.u.test", "A"), ["192.0.2.2"]);
 });
 
+test("a failed zone compaction is logged as such, and the journal is still compacted", async (context) => {
+  const { zone, update, sim, node } = await openFixture({ text });
+  context.mock.method(zone.tree, "isSparse", () => true);
+  context.mock.method(zone, "compactInSteps", () => {
+    throw new RangeError("allocation failed");
+  });
+  const warn = context.mock.method(node.runtime.log, "warn");
+  const compactJournal = context.mock.method(UpdateJournal.prototype, "compactIfLarge");
+  assert.equal(await update(remove("old.u.test")), rcode.noError);
+  await sim.complete(node.runtime.clock.sleep(1));
+  assert.match(warn.mock.calls[0]!.arguments[0], /^failed to compact the zone;/);
+  assert.equal(compactJournal.mock.callCount(), 1);
+});
+
 test("a large entry stops taking room once its records are deleted", async () => {
   const memory = limit(8 * 2 ** 20);
   const { update } = await openFixture({ text, memory });

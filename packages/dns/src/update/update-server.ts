@@ -406,6 +406,11 @@ export class UpdateServer implements AsyncDisposable {
     this.#compactions++;
     try {
       await compactor.compactIfSparse(this.#runtime.clock, memory);
+    } catch (error) {
+      this.#runtime.log.warn("failed to compact the zone; retrying after the next update", {
+        error,
+        zone: zone.origin,
+      });
     } finally {
       this.#compactions--;
     }
@@ -415,8 +420,8 @@ export class UpdateServer implements AsyncDisposable {
   async #compact(target: Target): Promise<void> {
     const { journal, zone, seen } = target;
     const { clock } = this.#runtime;
+    await this.#compactZone(target);
     try {
-      await this.#compactZone(target);
       await journal.compactIfLarge({ slices: new WorkSlices(clock), seen: seen.known() });
     } catch (error) {
       this.#runtime.log.warn("failed to compact the update journal; retrying after the next update", {
