@@ -178,7 +178,10 @@ await describeLimits("meridian dns", () => {
     const additions = names.map((name) => `add ${name} 60 TXT x`);
     assert.equal(await send(additions), false);
     assert.ok(await send(additions.slice(0, 50)), container.log());
-    await untilLogged(container, /memory limit of 128 MiB; .* split the update.*wide.test/);
+    await untilLogged(
+      container,
+      /more records than the free memory can hold; split the update, or raise the memory limit.*wide.test/,
+    );
   });
 
   test("a journal that does not fit under a lower limit is an error, and stays intact", async () => {

@@ -95,7 +95,8 @@ export class ReplayMemory implements Disposable {
   }
 
   /**
-   * Evicting an unexpired outcome early would allow a replay, so new updates must wait instead.
+   * Evicting an unexpired outcome early would allow a replay, so new updates must wait instead. A cache with
+   * `seenMax` (16,384) outcomes needs no more memory, because `ReplayCache.#add` then evicts the oldest, even if unexpired.
    *
    * @throws DnsError `TooLarge` if the cache may not grow
    */

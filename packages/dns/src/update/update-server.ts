@@ -35,7 +35,11 @@ export interface UpdateServerOptions {
   readonly zones: readonly UpdatableZone[];
   /** Distinguishes served zones without updates (REFUSED) from unknown zones (NOTAUTH). `Authority` implements this. */
   readonly authority: { zone(origin: string): unknown };
-  /** An update that would grow a zone beyond this limit is REFUSED. Journals are replayed in full. Default: no limit. */
+  /**
+   * Limits the zones, their compaction and their replay caches, and sets the size of the update queues. An update that
+   * would grow a zone beyond it is REFUSED. One that exceeds it only temporarily gets SERVFAIL. Journals are replayed in
+   * full. Default: no limit.
+   */
   readonly memory?: TransferMemory | undefined;
   /**
    * Called before an update that touches many records allocates `nextBytes`. If it throws DnsError `TooLarge`, the update
@@ -318,7 +322,8 @@ export class UpdateServer implements AsyncDisposable {
       if (!(error instanceof DnsError && error.code === "TooLarge")) throw error;
       if (this.#compactions > 0) return failDuringCompaction(signed.onRefused);
       signed.onRefused("the update touches too many records", {
-        problem: `with the records of the names in the update, ${error.message}, or split the update`,
+        problem:
+          "the names in the update have more records than the free memory can hold; split the update, or raise the memory limit",
       });
       change = rcode.refused;
     }
