@@ -31,9 +31,15 @@ export class ZoneCompactor {
     return compactFreeShare + this.builtFreeBytes / this.#zone.tree.usedOctets;
   }
 
-  async compactIfSparse(clock: Clock, memory: ZoneMemory | undefined): Promise<void> {
-    if (!this.isSparse) return;
+  /** With `unlessPinned`, a tree that a snapshot reads is not replaced, because it would stay in memory uncounted. */
+  async compactIfSparse(
+    clock: Clock,
+    memory: ZoneMemory | undefined,
+    { unlessPinned = false }: { readonly unlessPinned?: boolean } = {},
+  ): Promise<void> {
     const zone = this.#zone;
+    const { tree } = zone;
+    if (!this.isSparse || (unlessPinned && tree.isPinned)) return;
     const copyBytes = zone.tree.usedOctets - this.reclaimableBytes;
     try {
       // Checked first, because a failed `hold` causes a garbage collection.
@@ -41,8 +47,8 @@ export class ZoneCompactor {
       // What the copy releases is measured from the zone's size at the previous `release`.
       memory?.release();
       memory?.hold(copyBytes);
-      await new WorkSlices(clock).finish(zone.compactInSteps(this.#freeShare));
-      this.builtFreeBytes = zone.tree.freeOctets;
+      await new WorkSlices(clock).finish(zone.compactInSteps(this.#freeShare, unlessPinned));
+      if (zone.tree !== tree) this.builtFreeBytes = zone.tree.freeOctets;
     } catch (error) {
       // Without room for the copy, the zone stays as it is.
       if (!(error instanceof DnsError)) throw error;

@@ -95,7 +95,7 @@ test("a zone whose records keep changing size is compacted, and its old memory i
   assert.equal(fixture.zone.nameCount, 1_003);
 });
 
-test("a zone is not compacted while an outgoing transfer reads it", async () => {
+test("a zone is not compacted while an outgoing transfer reads it", async (context) => {
   const fixture = await openFixture({ text, memory: limit(32 * 2 ** 20) });
   const { zone, update, sim, node } = fixture;
   const { tree } = zone;
@@ -113,6 +113,17 @@ test("a zone is not compacted while an outgoing transfer reads it", async () => 
   {
     using _transfer = zone.snapshot();
     assert.equal(await isReplacedAfterUpdate(), false);
+  }
+  {
+    let transfer: Disposable | undefined;
+    const copy = tree.copy.bind(tree);
+    const startTransferDuringCopy = function* () {
+      transfer = zone.snapshot();
+      return yield* copy();
+    };
+    context.mock.method(tree, "copy", startTransferDuringCopy, { times: 1 });
+    assert.equal(await isReplacedAfterUpdate(), false);
+    transfer![Symbol.dispose]();
   }
   assert.equal(await isReplacedAfterUpdate(), true);
 });

@@ -406,11 +406,10 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   async #compactZone({ zone, memory, compactor }: Target): Promise<void> {
-    // An outgoing transfer would keep the replaced tree in memory, uncounted.
-    if (!compactor.isSparse || zone.tree.isPinned) return;
+    if (!compactor.isSparse) return;
     this.#compactions++;
     try {
-      await compactor.compactIfSparse(this.#runtime.clock, memory);
+      await compactor.compactIfSparse(this.#runtime.clock, memory, { unlessPinned: true });
     } catch (error) {
       this.#runtime.log.warn("failed to compact the zone; retrying after the next update", {
         error,

@@ -277,12 +277,13 @@ export class Zone {
    * Like `compactIfSparse`, with one step per owner. The zone can be queried and changed between the steps.
    *
    * @param freeShare the unused part of the memory above which the zone is compacted
+   * @param unlessPinned discard the copy if a snapshot would keep the old memory in use
    */
-  *compactInSteps(freeShare: number = 1 / 2): Generator<void, void, void> {
+  *compactInSteps(freeShare: number = 1 / 2, unlessPinned = false): Generator<void, void, void> {
     const sparse = this.#tree;
     if (!sparse.isSparse(freeShare)) return;
     const tree = yield* sparse.copy();
-    if (this.#tree !== sparse || tree.seed !== sparse.seed) return;
+    if (this.#tree !== sparse || tree.seed !== sparse.seed || (unlessPinned && sparse.isPinned)) return;
     tree.publish({ owners: [], serial: this.serial, negativeSoa: buildNegativeSoa(this.#builder, this.soa) });
     this.#serveFrom(tree);
   }
