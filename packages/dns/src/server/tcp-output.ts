@@ -1,4 +1,5 @@
 import { deferred, type AnswerDatagram, type DatagramClient, type StreamConnection } from "@meridian/runtime";
+import { freeBytes } from "./free-bytes.ts";
 
 /** The maximum size of a DNS message over TCP (RFC 1035 §4.2.2). */
 const messageOctetsMax = 65_535;
@@ -12,8 +13,8 @@ const batchAt = messageOctetsMax + 1;
  * server share one instance, and idle connections hold no buffer.
  */
 export class TcpOutput {
-  #octets: Uint8Array = new Uint8Array(batchAt + batchOctetsMax + 2 + messageOctetsMax);
-  #answer: Uint8Array = this.#octets.subarray(0, messageOctetsMax);
+  readonly #octets: Uint8Array = new Uint8Array(batchAt + batchOctetsMax + 2 + messageOctetsMax);
+  readonly #answer: Uint8Array = this.#octets.subarray(0, messageOctetsMax);
   #end: number = batchAt;
 
   get full(): boolean {
@@ -34,13 +35,14 @@ export class TcpOutput {
     return answered;
   }
 
-  flush(connection: StreamConnection): void {
-    if (this.#end === batchAt) return;
-    const batch = this.#octets.subarray(batchAt, this.#end);
+  /** Sends a copy of the batch. Returns it if the connection has queued it, to be freed once it is sent. */
+  flush(connection: StreamConnection): Uint8Array | undefined {
+    if (this.#end === batchAt) return undefined;
+    const batch = this.#octets.slice(batchAt, this.#end);
     this.#end = batchAt;
-    if (connection.send(batch)) return;
-    this.#octets = new Uint8Array(this.#octets.length);
-    this.#answer = this.#octets.subarray(0, messageOctetsMax);
+    if (!connection.send(batch)) return batch;
+    freeBytes(batch);
+    return undefined;
   }
 
   clear(): void {

@@ -10,13 +10,16 @@ import {
 import { toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";
+import { freeBytes } from "./free-bytes.ts";
 import { ProxyHeader, proxyHeaderOctetsMax } from "./proxy-header.ts";
 import type { TcpOutput } from "./tcp-output.ts";
 import type { TcpSlices } from "./tcp-slices.ts";
 
 /** Limit on concurrent deferred requests per connection. Reading pauses at the limit. */
 const requestsMax = 8;
-/** The unsent responses of a client that does not read, and the buffers that they were written in. */
+/** The objects of a deferred request, apart from its message. */
+const requestOverheadBytes = 4 * 1024;
+/** The unsent responses of a congested connection that keeps its own copies, as TLS does. */
 const congestedBytes = 256 * 1024;
 /** Unprocessed input counts this many times, because a paused TLS socket still reads ahead. */
 const unprocessedFactors = { tcp: 1, tls: 8 };
@@ -83,8 +86,9 @@ export class TcpSession implements StreamSink {
   #awaitsSlice = false;
   #requests = 0;
   #requestBytes = 0;
-  /** Whether the congestion began with answers to queries. Transfers are often congested, and have their own limits. */
-  #hasUnsentAnswers = false;
+  /** Answers to queries that the client has not read. Transfers are often congested, and have their own limits. */
+  #unsentBytes = 0;
+  #unsentBatch: Uint8Array | undefined;
   #abort: AbortController | undefined;
   #onDrain: (() => void)[] = [];
   #peerEnded = false;
@@ -119,7 +123,7 @@ export class TcpSession implements StreamSink {
 
   onDrain(): void {
     this.congestedSinceMs = undefined;
-    this.#hasUnsentAnswers = false;
+    this.#freeOutput();
     for (const resolve of this.#onDrain.splice(0)) resolve();
     this.#resumeReading();
   }
@@ -132,7 +136,8 @@ export class TcpSession implements StreamSink {
   onClose(): void {
     this.end ??= this.#sentEnd ? "clean" : "reset";
     this.#abort?.abort();
-    this.#unprocessed = undefined;
+    this.#freeInput();
+    this.#freeOutput();
     this.#countBuffers();
     for (const resolve of this.#onDrain.splice(0)) resolve();
     this.#host.onClose(this);
@@ -146,16 +151,29 @@ export class TcpSession implements StreamSink {
 
   reset(reason: "reset" | "evicted" | "expired"): void {
     this.end ??= reason;
-    this.#unprocessed = undefined;
+    this.#freeInput();
     this.#countBuffers();
     this.#connection.destroy();
+  }
+
+  #freeInput(): void {
+    freeBytes(this.#partial);
+    freeBytes(this.#unprocessed);
+    this.#partial = undefined;
+    this.#unprocessed = undefined;
+  }
+
+  /** The kernel may read the batch until the connection has drained or closed. */
+  #freeOutput(): void {
+    freeBytes(this.#unsentBatch);
+    this.#unsentBatch = undefined;
+    this.#unsentBytes = 0;
   }
 
   #countBuffers(): void {
     const unprocessedBytes = unprocessedFactors[this.transport] * (this.#unprocessed?.length ?? 0);
     const inputBytes = (this.#partial?.length ?? 0) + unprocessedBytes;
-    const outputBytes = this.#hasUnsentAnswers ? congestedBytes : 0;
-    const bytes = this.end === undefined ? inputBytes + this.#requestBytes + outputBytes : 0;
+    const bytes = this.end === undefined ? inputBytes + this.#requestBytes + this.#unsentBytes : 0;
     const changeBytes = bytes - this.bufferedBytes;
     this.bufferedBytes = bytes;
     if (changeBytes !== 0) this.#host.onBuffered(changeBytes);
@@ -268,7 +286,9 @@ export class TcpSession implements StreamSink {
     at += taken;
     if (this.#filled < partial.length) return at;
     this.#partial = undefined;
-    return this.#take(partial, 0, partial.length) ? at : -1;
+    const isQuery = this.#take(partial, 0, partial.length);
+    freeBytes(partial);
+    return isQuery ? at : -1;
   }
 
   /** Answers or defers one query. Returns false if the message is not a query that can be handled. */
@@ -281,14 +301,14 @@ export class TcpSession implements StreamSink {
     if (answered !== deferred) return true;
     const requests = this.#host.requests();
     if (requests === undefined) return false;
-    // A message without its length prefix was assembled in its own buffer.
-    void this.#serve(requests, at === 0 ? octets : octets.slice(at, at + length));
+    this.#host.slices.countDeferred();
+    void this.#serve(requests, octets.slice(at, at + length));
     return true;
   }
 
   async #serve(requests: RequestPipeline, message: Uint8Array): Promise<void> {
     this.#requests++;
-    this.#requestBytes += message.length;
+    this.#requestBytes += requestOverheadBytes + message.length;
     this.#abort ??= new AbortController();
     const { signal } = this.#abort;
     try {
@@ -306,7 +326,7 @@ export class TcpSession implements StreamSink {
       this.reset("reset");
     }
     this.#requests--;
-    this.#requestBytes -= message.length;
+    this.#requestBytes -= requestOverheadBytes + message.length;
     this.activeMs = this.#host.monotonicMs();
     this.#resumeReading();
     this.#endIfDone();
@@ -314,9 +334,11 @@ export class TcpSession implements StreamSink {
 
   #flush(): void {
     const wasCongested = this.congestedSinceMs !== undefined;
-    this.#host.output.flush(this.#connection);
+    const batch = this.#host.output.flush(this.#connection);
     this.#checkCongestion();
-    if (!wasCongested) this.#hasUnsentAnswers = this.congestedSinceMs !== undefined;
+    if (wasCongested || this.congestedSinceMs === undefined) return;
+    this.#unsentBatch = batch;
+    this.#unsentBytes = batch?.length ?? congestedBytes;
   }
 
   #checkCongestion(): void {
@@ -334,6 +356,7 @@ export class TcpSession implements StreamSink {
       this.#unprocessed = undefined;
       this.#connection.resume();
       if (unprocessed !== undefined) this.#read(unprocessed);
+      freeBytes(unprocessed);
       this.#endIfDone();
     }
     this.#countBuffers();

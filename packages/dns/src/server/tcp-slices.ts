@@ -1,6 +1,8 @@
 import type { Clock } from "@meridian/runtime";
 
 const sliceMs = 5;
+/** A deferred request runs in microtasks after the read, where its time cannot be measured. */
+const deferredMs = 0.1;
 
 /**
  * Limits the time that all connections together spend on queries before other work runs. One read can hold thousands of
@@ -33,6 +35,11 @@ export class TcpSlices {
     const nowMs = this.#clock.monotonicMs();
     this.#spentMs += nowMs - this.#countedAtMs;
     this.#countedAtMs = nowMs;
+  }
+
+  /** Call it for each query that is deferred. */
+  countDeferred(): void {
+    this.#spentMs += deferredMs;
   }
 
   /** Calls `resume` in a later slice. Connections take turns. */

@@ -15,7 +15,7 @@ import { listenOn, secureContextOf, tcpOptions } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyBytes, plainBytes } from "./bytes.ts";
 
-/** A connection is congested once this many bytes are unsent. */
+/** A TLS connection is congested once this many bytes are unsent, and a plain one once the kernel takes no more. */
 const unsentBytes = 64 * 1024;
 /** The most that a plain connection delivers at once, and so the most that a paused sink must keep. */
 const readBytes = 8 * 1024;
@@ -67,7 +67,8 @@ function readingInto(buffer: Uint8Array, accepted: Socket): Socket {
   const options = {
     handle,
     allowHalfOpen: accepted.allowHalfOpen,
-    writableHighWaterMark: unsentBytes,
+    // So that every queued write is followed by `drain`.
+    writableHighWaterMark: 1,
     onread: { buffer, callback },
   };
   const socket: Socket = new Socket(options);
@@ -120,7 +121,7 @@ class NodeStreamConnection implements StreamConnection {
   }
 
   get congested(): boolean {
-    return this.#socket.writableNeedDrain;
+    return this.#handshake === undefined ? this.#socket.writableLength > 0 : this.#socket.writableNeedDrain;
   }
 
   send(bytes: Uint8Array): boolean {
