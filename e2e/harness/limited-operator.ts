@@ -21,6 +21,8 @@ export type OperatorOptions = Pick<ContainerOptions, "args" | "env" | "memoryLim
 
 export interface LimitedOperator extends AsyncDisposable {
   readonly container: Container;
+  /** The DNS port on the loopback address. */
+  readonly port: number;
   /** Waits for this answer, and fails with the log if the operator has exited. */
   untilAnswered(name: string, addresses: readonly string[]): Promise<void>;
   metrics(): Promise<string>;
@@ -73,6 +75,7 @@ async function startOperator(
   });
   return {
     container,
+    port,
     async untilAnswered(name, addresses) {
       const check = async (): Promise<void> => {
         assert.ok(container.running, container.log());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { ChildServer, meridianCommand } from "../../test/support/child-server.ts";
 import { eventually } from "../../test/support/eventually.ts";
@@ -18,6 +19,7 @@ import {
   untilLogged,
   zoneHead,
 } from "./harness.ts";
+import { paddedQuery, pipeline } from "./tcp-clients.ts";
 
 const application = { name: "web", strategy: "{ type: roundRobin }" };
 const pathTo = (name: string) => ({
@@ -420,6 +422,22 @@ await describeLimits("the operator", () => {
     await using operator = await cluster.startOperator();
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
     await untilLogged(operator.container, /discarding a peer's persisted targets/);
+  });
+
+  test("1,000 TCP clients that pipeline queries fit beside 2,000 hosts under 128 MiB", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await setHosts(cluster, 2_000);
+    const env = { MERIDIAN_TCP: "connectionsPerClientMax=1000" };
+    await using operator = await cluster.startOperator({ env, memoryLimitBytes: 128 * 2 ** 20 });
+    await operator.untilAnswered("h1999.cloud.example.com", ["192.0.2.1"]);
+    for (const type of ["A", "AXFR"] as const) {
+      for (const paddingBytes of [0, 3_900, 15_000]) {
+        const query = paddedQuery("h1.cloud.example.com", type, paddingBytes);
+        await pipeline(query, () => connect(operator.port, server));
+        await operator.untilAnswered("h1999.cloud.example.com", ["192.0.2.1"]);
+      }
+    }
   });
 
   test("a peer's hosts, local hosts and the caches share 128 MiB, also after a restart", async () => {

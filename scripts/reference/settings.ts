@@ -20,7 +20,8 @@ const tcpOptions: Readonly<Record<keyof typeof tcpLimitRanges, string>> = {
     "Open connections. At the limit, a new connection replaces the one that has been idle longest.",
   connectionsPerClientMax: "Open connections for each IPv4 address or IPv6 /64. Proxies are exempt.",
   questionsMax: "Queries per connection. Unlimited by default.",
-  questionOctetsMax: "Size limit of a query, in bytes. A larger one resets the connection.",
+  questionOctetsMax:
+    "Size limit of a query, in bytes. A larger one resets the connection. Under a memory limit below 256 MiB, the operator's default is 4,096.",
 };
 
 /** What the manual adds to a setting's `--help` text, by variable. */

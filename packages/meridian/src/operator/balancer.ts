@@ -120,7 +120,7 @@ export async function startBalancer(
     await serveDns(runtime, {
       authority,
       listen: options.dns,
-      tcp,
+      tcp: { questionOctetsMax: queryBytesMax(config.budget?.memoryBytes ?? Infinity), ...tcp },
       proxies,
       serveUdp: threads?.serveUdp,
     }),
@@ -311,4 +311,9 @@ function snapshotWarnings(ageSeconds: number | undefined): readonly string[] {
 function startUpProgress({ copies }: Operator): string {
   const waiting = copies.filter((informer) => !informer.hasSynced).map(({ type }) => type.plural);
   return waiting.length === 0 ? "starting" : `waiting for the API server to list ${waiting.join(", ")}`;
+}
+
+/** A flood of refused requests leaves garbage of about 2,000 times their size. The operator needs none over 4 KiB. */
+function queryBytesMax(memoryBytes: number): number {
+  return memoryBytes < 256 * 2 ** 20 ? 4 * 1024 : 16 * 1024;
 }
