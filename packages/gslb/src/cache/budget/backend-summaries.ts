@@ -40,7 +40,7 @@ export function omittedSliceSummary(counts: SliceCounts): SliceSummary {
 }
 
 /** The part of a slice that the Gslbs behind a proxy depend on. Scaling the proxy does not change it. */
-export function readinessOf({ ready, unready, terminating, portsJson }: SliceCounts): readonly unknown[] {
+export function proxyStateOf({ ready, unready, terminating, portsJson }: SliceCounts): readonly unknown[] {
   return [ready > 0, ready + unready + terminating > 0, portsJson];
 }
 

@@ -38,6 +38,7 @@ import {
   type Cutoff,
   type RecordDemand,
 } from "./allocate-cache.ts";
+import { omittedSliceSummary, proxyStateOf } from "./backend-summaries.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
 import { FetchSchedule } from "./fetch-schedule.ts";
@@ -46,7 +47,6 @@ import { OmittedKeys } from "./omitted-keys.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { surelyMatches } from "./selector-keys.ts";
 import { SliceKeys } from "./slice-keys.ts";
-import { omittedSliceSummary, readinessOf } from "./backend-summaries.ts";
 import { trimGslb, untrimmedBytesMax } from "./trim-gslb.ts";
 import { TruncationReports } from "./truncation-reports.ts";
 
@@ -64,7 +64,7 @@ export interface CacheBudgetOptions {
 interface CacheBudgetEvents {
   /** An object has been omitted, or an omitted one has been deleted, relabelled or given other ports. Informer handlers may have seen none of that. */
   change: [type: Informer["type"], key: string];
-  /** The result of `omittedSlices` may have changed. With `isScaling`, only in ways that `readinessOf` leaves out. */
+  /** The result of `omittedSlices` may have changed. With `isScaling`, only in ways that `proxyStateOf` leaves out. */
   slices: [serviceKey: string, isScaling: boolean];
   /** What the caches take of the total budget, or would take of a larger one, has changed. */
   charge: [bytes: number, wantedBytes: number];
@@ -400,7 +400,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (before?.counts !== undefined) this.#sliceKeys.delete(before.usedAs, before.key);
     if (after?.counts !== undefined) this.#sliceKeys.add(after.usedAs, after.key);
     if (!omitted.isMissing((before ?? after)!.key)) return;
-    const [old, now] = [before, after].map((each) => each?.counts && [each.usedAs, readinessOf(each.counts)]);
+    const [old, now] = [before, after].map(
+      (each) => each?.counts && [each.usedAs, proxyStateOf(each.counts)],
+    );
     const services = [before, after].flatMap((each) => (each?.counts === undefined ? [] : each.usedAs));
     for (const service of new Set(services)) this.emit("slices", service, deepEqual(old, now));
   }

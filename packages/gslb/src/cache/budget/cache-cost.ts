@@ -10,8 +10,8 @@ import type { Gslb } from "../../resources/gslb.ts";
 import { includedAddresses, servedBytes } from "../../resources/record-cost.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import { peakFactor, type CacheDemand, type ReferenceKey, type ServedGslb } from "./allocate-cache.ts";
-import { labelKeys, selectorKeys } from "./selector-keys.ts";
 import { servicePortsJson, sliceCounts } from "./backend-summaries.ts";
+import { labelKeys, selectorKeys } from "./selector-keys.ts";
 
 /** The keys, indexes and bookkeeping of any cached object. */
 const entryBytes = 600;
