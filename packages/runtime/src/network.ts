@@ -152,6 +152,12 @@ export interface HttpServerOptions {
    * Default: 256 MiB, or four times `bodyBytesMax` if that is more.
    */
   readonly bufferedBytesMax?: number;
+  /**
+   * Whether the process has memory to spare. Called after connections and requests have allocated about 1 MiB, so it
+   * can also collect their garbage. If it returns false, half of the connections are closed: first those that hold the
+   * most, then the least recently active. None is closed if all together take under 3 MiB. Default: no check.
+   */
+  readonly hasMemory?: (() => boolean) | undefined;
   /** Timeout for receiving a complete request. Default 120,000. */
   readonly requestMs?: number;
   /**

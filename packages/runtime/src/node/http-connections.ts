@@ -3,7 +3,15 @@ import type { Endpoint } from "../endpoint.ts";
 import type { Logger } from "../logger.ts";
 import type { HttpServerOptions } from "../network.ts";
 
-type Limits = Required<Pick<HttpServerOptions, "connectionsMax" | "busyConnectionsMax" | "bufferedBytesMax">>;
+type Limits = Required<
+  Pick<HttpServerOptions, "connectionsMax" | "busyConnectionsMax" | "bufferedBytesMax" | "hasMemory">
+>;
+
+/** The approximate memory of an idle TLS connection. */
+const connectionBytes = 64 * 1024;
+const memoryCheckBytes = 2 ** 20;
+/** A load below this is served even if memory is low, because closing connections would free little. */
+const lightLoadBytes = 3 * 2 ** 20;
 
 interface Connection {
   readonly socket: Socket;
@@ -24,6 +32,7 @@ export class HttpConnections {
   readonly #connections = new Map<string, Connection>();
   readonly #log: Logger;
   #bufferedBytes = 0;
+  #uncheckedBytes = 0;
 
   constructor(limits: Limits, log: Logger) {
     this.#limits = limits;
@@ -31,6 +40,7 @@ export class HttpConnections {
   }
 
   add(socket: Socket): void {
+    this.#checkMemory(connectionBytes);
     if (this.#connections.size >= this.#limits.connectionsMax && !this.#evictIdle()) {
       socket.destroy();
       return;
@@ -45,6 +55,11 @@ export class HttpConnections {
       // A new connection may have reused the address and port.
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
     });
+  }
+
+  /** Node still delivers the requests that it had read when a connection was closed. */
+  isClosed(client: Endpoint): boolean {
+    return this.#connections.get(keyOf(client))?.socket.destroyed === true;
   }
 
   /** The number of exchanges in flight on a connection. */
@@ -89,6 +104,7 @@ export class HttpConnections {
       this.#addBytes(connection, bytes);
       // An upload is progress too.
       if (bytes > 0) this.touch(client);
+      if (bytes > 0) this.#checkMemory(bytes);
       if (this.#bufferedBytes <= this.#limits.bufferedBytesMax) return;
       let largest = connection;
       for (const each of this.#connections.values())
@@ -97,8 +113,7 @@ export class HttpConnections {
         client: remoteOf(largest.socket).address,
         limitBytes: this.#limits.bufferedBytesMax,
       });
-      this.#addBytes(largest, -largest.bufferedBytes);
-      largest.socket.destroy();
+      this.#close(largest);
     };
   }
 
@@ -109,6 +124,27 @@ export class HttpConnections {
   #addBytes(connection: Connection, bytes: number): void {
     connection.bufferedBytes += bytes;
     this.#bufferedBytes += bytes;
+  }
+
+  #checkMemory(allocatedBytes: number): void {
+    this.#uncheckedBytes += allocatedBytes;
+    if (this.#uncheckedBytes < memoryCheckBytes) return;
+    this.#uncheckedBytes = 0;
+    if (this.#limits.hasMemory?.() !== false) return;
+    const open = [...this.#connections.values()].filter(({ socket }) => !socket.destroyed);
+    // A closed connection keeps its memory until its "close" event.
+    const isSettled = open.length === this.#connections.size;
+    if (isSettled && open.length * connectionBytes + this.#bufferedBytes < lightLoadBytes) return;
+    const closing = open
+      .toSorted((a, b) => b.bufferedBytes - a.bufferedBytes)
+      .slice(0, Math.ceil(open.length / 2));
+    this.#log.warn("memory is low; closing http connections", { count: closing.length });
+    for (const connection of closing) this.#close(connection);
+  }
+
+  #close(connection: Connection): void {
+    this.#addBytes(connection, -connection.bufferedBytes);
+    connection.socket.destroy();
   }
 
   #limitBusy(): void {

@@ -31,6 +31,8 @@ export interface ExchangeOptions {
 
 /** The approximate memory of an exchange without its headers and bodies. */
 const exchangeBytes = 6 * 1024;
+/** The approximate memory of a header's name or value, without its text. */
+const headerStringBytes = 128;
 /** A larger response counts as this size, so that a response of any size can be sent. */
 const countedResponseBytesMax = 4 * 2 ** 20;
 const largeBodyBytes = 16 * 1024;
@@ -87,8 +89,9 @@ export class HttpExchange {
   async run(): Promise<void> {
     try {
       const { rawHeaders, url = "" } = this.#request;
-      this.#countBytes(rawHeaders.reduce((sum, text) => sum + text.length, exchangeBytes + url.length));
+      this.#countBytes(exchangeBytes + url.length + headerBytes(rawHeaders));
       const body = await readRequestBody(this.#request, this.#options, this.#countBytes);
+      this.#countBytes(headerBytes(this.#request.rawTrailers));
       await this.#pipelineTurn();
       // Handle one large body per iteration of the event loop, so that other requests do not wait for all of them.
       if (body.kind === "complete" && body.bytes.length > largeBodyBytes)
@@ -168,7 +171,7 @@ export class HttpExchange {
       writeHead(response, status, { ...headers });
       flushHead(response);
       // A server may have tens of thousands of watches.
-      this.#countBytes(-exchangeBytes);
+      this.#countBytes(-exchangeBytes - headerStringBytes * this.#request.rawHeaders.length);
       await this.#sendStream(body[Symbol.asyncIterator]());
     }
   }
@@ -218,6 +221,10 @@ export class HttpExchange {
     // a reset that is issued while it delivers the connection's data.
     else setImmediate(() => response.stream?.destroy(new Error("the response was aborted")));
   }
+}
+
+function headerBytes(namesAndValues: readonly string[]): number {
+  return namesAndValues.reduce((sum, text) => sum + text.length + headerStringBytes, 0);
 }
 
 function isHttp2(response: NodeResponse): response is Http2ServerResponse {

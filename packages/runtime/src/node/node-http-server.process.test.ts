@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { Agent, request as requestTls } from "node:https";
-import { connect as connectHttp2, constants } from "node:http2";
+import { connect as connectHttp2, constants, type ClientHttp2Session } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 
@@ -15,6 +15,7 @@ import { serveNodeHttp } from "./node-http-server.ts";
 import { createTestCertificates, type PemIdentity } from "./testdata/test-certificates.ts";
 
 const certificates = await createTestCertificates();
+const smallHeaders = Object.fromEntries(Array.from({ length: 150 }, (_, index) => [`x${index}`, "x"]));
 
 describe("the HTTPS server", () => {
   it("serves HTTP/1.1 to clients that do not offer HTTP/2", async () => {
@@ -174,6 +175,7 @@ describe("the HTTPS server", () => {
     ["incomplete bodies", 4, { ":method": "POST" }, 90_000],
     ["unread responses", 4, {}, 0],
     ["large headers", 15, { ":method": "POST", large: "x".repeat(20_000) }, 0],
+    ["many small headers", 10, { ":method": "POST", ...smallHeaders }, 0],
     ["open requests", 100, { ":method": "POST" }, 0],
   ] as const)
     it(`closes only the connection whose ${name} fill the buffers`, async () => {
@@ -207,6 +209,25 @@ describe("the HTTPS server", () => {
         assert.deepEqual(new Uint8Array(await collect(other.request({ ":method": "POST" }).end(body))), body);
       other.destroy();
     });
+
+  it("counts trailers in the buffers", async () => {
+    await using server = await serve(whoAmI, certificates.server, { bufferedBytesMax: 20_000 });
+    const session = openSession(server);
+    const stream = session.request({ ":method": "POST" }, { waitForTrailers: true }).on("error", () => {});
+    stream.on("wantTrailers", () => stream.sendTrailers(smallHeaders)).end();
+    stream.resume();
+    await new Promise((resolve) => session.once("close", resolve));
+  });
+
+  it("drops the remaining requests of a connection that it has closed", async (context) => {
+    const handler = context.mock.fn(whoAmI);
+    await using server = await serve(handler, certificates.server, { bufferedBytesMax: 1 });
+    const session = openSession(server);
+    await once(session, "remoteSettings");
+    for (let index = 0; index < 100; index++) session.request().on("error", () => {});
+    await new Promise((resolve) => session.once("close", resolve));
+    assert.ok(handler.mock.callCount() <= 1, `${handler.mock.callCount()} requests were handled`);
+  });
 
   it("stops serving a connection that floods it with stream resets", async () => {
     let requested = 0;
@@ -359,6 +380,13 @@ describe("the plain HTTP server", () => {
     assert.match(toText(await collect(send(server, "GET / HTTP/1.0\r\n\r\n"))), /^HTTP\/1.1 200/);
   });
 
+  it("checks the memory while it discards a body", async (context) => {
+    const hasMemory = context.mock.fn(() => true);
+    await using server = await serve(whoAmI, undefined, { hasMemory });
+    await collect(send(server, `POST / HTTP/1.0\r\ncontent-length: 3500000\r\n\r\n${"x".repeat(3_500_000)}`));
+    assert.equal(hasMemory.mock.callCount(), 3);
+  });
+
   it("closes a connection that pipelines too many requests", async () => {
     let underWay = 0;
     const handler: HttpHandler = async ({ signal }) => {
@@ -444,7 +472,10 @@ function serve(
   handler: HttpHandler,
   tls?: TlsServerIdentity,
   limits: Partial<
-    Pick<HttpServerOptions, "requestMs" | "idleMs" | "connectionsMax" | "bodyBytesMax" | "bufferedBytesMax">
+    Pick<
+      HttpServerOptions,
+      "requestMs" | "idleMs" | "connectionsMax" | "bodyBytesMax" | "bufferedBytesMax" | "hasMemory"
+    >
   > = {},
 ): Promise<HttpServer> {
   const options = { address: "127.0.0.1", port: 0, bodyBytesMax: 1_000, handler, ...limits };
@@ -467,6 +498,10 @@ function send({ local }: HttpServer, text: string): Socket {
   const socket = connect(local.port, local.address).on("error", () => {});
   socket.write(text);
   return socket;
+}
+
+function openSession({ local }: HttpServer): ClientHttp2Session {
+  return connectHttp2(`https://127.0.0.1:${local.port}`, { ca: certificates.caPem }).on("error", () => {});
 }
 
 function closeOf(socket: Socket): Promise<unknown> {

@@ -73,6 +73,7 @@ class NodeHttpServer {
         connectionsMax: options.connectionsMax ?? connectionsMax,
         busyConnectionsMax: options.busyConnectionsMax ?? Infinity,
         bufferedBytesMax: options.bufferedBytesMax ?? Math.max(bufferedBytesMax, 4 * options.bodyBytesMax),
+        hasMemory: options.hasMemory,
       },
       log,
     );
@@ -151,6 +152,10 @@ class NodeHttpServer {
 
   #exchange(request: NodeRequest, response: NodeResponse): void {
     const peer = this.#peerOf(request);
+    if ("stream" in request && this.#connections.isClosed(peer.client)) {
+      request.stream.session?.destroy();
+      return;
+    }
     if (this.#isFlood(request, peer)) {
       request.socket.destroy();
       return;

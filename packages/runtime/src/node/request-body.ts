@@ -38,6 +38,8 @@ export function readRequestBody(
   return new Promise((resolve, reject) => {
     request.on("data", (chunk: Buffer) => {
       sizeBytes += chunk.length;
+      // A discarded chunk is not held, but takes memory until it is collected.
+      if (sizeBytes > bodyBytesMax) for (const sign of [1, -1]) onAllocated(sign * chunk.length);
       if (sizeBytes <= bodyBytesMax) {
         if (sizeBytes > buffer.length) {
           const capacity = Math.max(
