@@ -147,3 +147,23 @@ test("a bind failure is reported and leaves nothing bound", async () => {
   });
   await sim.complete(serveDns(other.runtime, { authority, listen: [free] }));
 });
+
+test("the HTTPS listeners share memoryBytes, which only lowers their limits", async (context) => {
+  const limitsOf = async (memoryMiB: number, ports = [443]): Promise<unknown> => {
+    const sim = new Simulation({ seed: 3 });
+    const { runtime } = sim.node({ name: "server", addresses: [endpoint.address] });
+    const serveHttp = context.mock.method(runtime.network, "serveHttp");
+    const https = {
+      listen: ports.map((port) => ({ ...endpoint, port })),
+      identity: { certificatePem: "", privateKeyPem: "" },
+      memoryBytes: memoryMiB === 0 ? undefined : memoryMiB * 2 ** 20,
+    };
+    await sim.complete(serveDns(runtime, { authority: new Authority(runtime), listen: [], https }));
+    const [{ connectionsMax, bufferedBytesMax }] = serveHttp.mock.calls[0]!.arguments;
+    return [connectionsMax, bufferedBytesMax! / 2 ** 20];
+  };
+  assert.deepEqual(await limitsOf(0), [1_000, 64]);
+  assert.deepEqual(await limitsOf(1_024), [1_000, 64]);
+  assert.deepEqual(await limitsOf(40), [256, 10]);
+  assert.deepEqual(await limitsOf(40, [443, 8443]), [128, 5]);
+});

@@ -31,6 +31,10 @@ export interface ServeDnsOptions {
         readonly identity: TlsServerIdentity;
         /** Default `/dns-query`. */
         readonly path?: string | undefined;
+        /** Lowers the limits on connections and buffers to fit all HTTPS listeners in this much. Default: no limit. */
+        readonly memoryBytes?: number | undefined;
+        /** See `HttpServerOptions.hasMemory`. */
+        readonly hasMemory?: (() => boolean) | undefined;
       }
     | undefined;
   /**
@@ -79,6 +83,9 @@ const dotProtocols = ["dot"] as const;
 const httpConnectionsMax = 1_000;
 const httpStreamsMax = 100;
 const httpBufferedBytesMax = 64 * 2 ** 20;
+/** A connection takes up to 100 KiB with incomplete headers. The rest is left for the buffers. */
+const httpConnectionBytes = 160 * 1024;
+const httpBufferShare = 1 / 4;
 const httpRequestMs = 8_000;
 const httpIdleMs = 20_000;
 
@@ -169,6 +176,7 @@ class DnsListeners {
       );
     }
     for (const endpoint of https?.listen ?? []) {
+      const memoryBytes = (https!.memoryBytes ?? Infinity) / https!.listen.length;
       this.https.push(
         await this.#runtime.network.serveHttp({
           ...endpoint,
@@ -182,9 +190,10 @@ class DnsListeners {
             isPrivate: this.#options.authority.hasInternalClients,
           }),
           bodyBytesMax: dohQuestionOctetsMax,
-          connectionsMax: httpConnectionsMax,
+          connectionsMax: Math.min(httpConnectionsMax, Math.ceil(memoryBytes / httpConnectionBytes)),
           streamsMax: httpStreamsMax,
-          bufferedBytesMax: httpBufferedBytesMax,
+          bufferedBytesMax: Math.min(httpBufferedBytesMax, Math.ceil(memoryBytes * httpBufferShare)),
+          hasMemory: https!.hasMemory,
           requestMs: httpRequestMs,
           idleMs: httpIdleMs,
         }),

@@ -218,7 +218,7 @@ export class DnsService implements AsyncDisposable {
         tcp: settings.tcp,
         proxies,
         tls: identity && tls && { listen: tlsListen, identity },
-        https: identity && https && { ...https, listen: httpsListen, identity },
+        https: identity && https && { ...https, ...limits.forHttps(), listen: httpsListen, identity },
         answer: log?.noting(this.#authority.answer),
         serveUdp: workers?.serveUdp,
       }),

@@ -75,3 +75,13 @@ test("replayed journals must leave the least that a worker takes", () => {
   assert.equal(limitsOf({ live: 244 }).workerProblem(), undefined);
   assert.match(limitsOf({ live: 246 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
 });
+
+test("DNS over HTTPS gets what the zones leave, and at least 16 MiB", () => {
+  const mebibytes = (served: number): number => limitsOf({ served }).forHttps().memoryBytes / mebibyte;
+  assert.deepEqual([mebibytes(0), mebibytes(100), mebibytes(200)], [168, 68, 16]);
+});
+
+test("DNS over HTTPS is short of memory near the limit, unless that is due to garbage", () => {
+  assert.equal(limitsOf({ live: 230, garbage: 20 }).forHttps().hasMemory(), true);
+  assert.equal(limitsOf({ live: 240 }).forHttps().hasMemory(), false);
+});

@@ -19,6 +19,9 @@ const smallLoadBytes = mebibyte / 2;
 /** A full collection is a pause that the reload of a small zone is not worth. */
 const discardedBytesMin = 4 * mebibyte;
 
+/** For the kernel's memory of sockets, and for what HTTPS clients allocate between two checks. */
+const httpsReserveBytes = 16 * mebibyte;
+
 /** The memory limits of a server's zones. */
 export interface ZoneLimits {
   readonly secondary: TransferMemory;
@@ -42,6 +45,8 @@ export interface ZoneLimits {
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
   /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
   workerProblem(): string | undefined;
+  /** The memory options of DNS over HTTPS, which gets what the zones loaded so far leave. */
+  forHttps(): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
 }
@@ -121,6 +126,10 @@ export function zoneLimits(
       return problemWith(threadBytes + secondaries * secondaryZoneBytes);
     },
     workerProblem: () => problemWith(forAllWorkers(workerStartBytesMin)),
+    forHttps: () => ({
+      memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes),
+      hasMemory: () => hasRoom(memory, httpsReserveBytes),
+    }),
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
     },
