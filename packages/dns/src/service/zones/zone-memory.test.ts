@@ -4,11 +4,11 @@ import { defaultWorkers, zoneLimits, type ZoneLimits } from "./zone-memory.ts";
 
 const mebibyte = 2 ** 20;
 
-/** A process with one worker under 256 MiB. Sizes are in MiB. */
-function limitsOf({ live = 0, garbage = 0, served = 0 }, primaryZones = {}): ZoneLimits {
+/** A process with one worker by default, under 256 MiB. Sizes are in MiB. */
+function limitsOf({ live = 0, garbage = 0, served = 0, workers = 1 }, primaryZones = {}): ZoneLimits {
   const collector = { release() {}, collectIfDue() {}, collect: () => void (garbage = 0) };
   const memory = { limitBytes: 256 * mebibyte, neededBytes: () => (live + garbage) * mebibyte, collector };
-  const settings = { workers: 1, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones };
+  const settings = { workers, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones };
   return zoneLimits({ clock: { after: () => () => {} }, memory }, settings, () => served * mebibyte);
 }
 
@@ -74,6 +74,23 @@ test("new secondary zones need room before they have any records", () => {
 test("replayed journals must leave the least that a worker takes", () => {
   assert.equal(limitsOf({ live: 244 }).workerProblem(), undefined);
   assert.match(limitsOf({ live: 246 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
+});
+
+test("a refusal suggests a change to the workers only if that would be enough", () => {
+  const problem = (workers: number, live: number, { secondaries = 0, workerZones = 1 } = {}): string =>
+    limitsOf({ live, workers }).roomProblem({ secondaries, workerZones })!;
+  assert.match(problem(2, 215), /zones, lower workers from 2, or raise the memory limit$/);
+  for (const workers of [1, 2]) {
+    assert.match(problem(workers, 230), /zones, set datapath to dgram [^;]*, or raise the memory limit$/);
+    assert.match(
+      problem(workers, 230, { secondaries: 1_000 }),
+      /; serve fewer or smaller zones, or raise the memory limit$/,
+    );
+  }
+  assert.equal(
+    problem(2, 230, { secondaries: 1_000, workerZones: 0 }),
+    "the zones do not fit in the memory limit of 256 MiB; serve fewer or smaller zones, or raise the memory limit",
+  );
 });
 
 test("DNS over HTTPS gets what the zones leave, and at least 16 MiB", () => {

@@ -71,8 +71,9 @@ export function zoneLimits(
   const { limitBytes, collector } = memory;
   const limitText = `the memory limit of ${Math.round(limitBytes / mebibyte)} MiB`;
   // Workers that would not even fit must be idle, or unused by the datapath.
-  const forAllWorkers = (bytes: number): number => Math.min(workers * listen.length * bytes, limitBytes / 4);
-  const freeBytes = limitBytes - baseBytes - forAllWorkers(workerBytes);
+  const forWorkers = (bytes: number, count: number): number =>
+    Math.min(count * listen.length * bytes, limitBytes / 4);
+  const freeBytes = limitBytes - baseBytes - forWorkers(workerBytes, workers);
   const onRelease = (bytes: number): void => {
     collector.release(bytes);
     // The caller may still refer to the memory.
@@ -108,10 +109,21 @@ export function zoneLimits(
       `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
     );
   };
-  const problemWith = (bytes: number): string | undefined =>
-    !isMeasured || bytes === 0 || hasRoom(memory, bytes)
-      ? undefined
-      : `the zones and the UDP worker threads do not fit in ${limitText}; serve fewer or smaller zones, lower workers, or raise the memory limit`;
+  /** The message suggests a change to the workers only if that would be enough. */
+  const problemWith = (bytesPerWorker: number, zoneBytes = 0): string | undefined => {
+    const fits = (count: number): boolean => {
+      const bytes = zoneBytes + forWorkers(bytesPerWorker, count);
+      return bytes === 0 || hasRoom(memory, bytes);
+    };
+    if (!isMeasured || fits(workers)) return undefined;
+    const remedies = ["serve fewer or smaller zones"];
+    if (bytesPerWorker > 0) {
+      if (workers > 1 && fits(1)) remedies.push(`lower workers from ${workers}`);
+      else if (fits(0)) remedies.push("set datapath to dgram (slower, but without worker threads)");
+    }
+    const subject = bytesPerWorker > 0 ? "the zones and the UDP worker threads" : "the zones";
+    return `${subject} do not fit in ${limitText}; ${remedies.join(", ")}, or raise the memory limit`;
+  };
   return {
     secondary,
     primary,
@@ -121,11 +133,11 @@ export function zoneLimits(
       else if (readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
     },
     roomProblem({ secondaries, workerZones }) {
-      const threadBytes =
-        workerZones === 0 ? 0 : forAllWorkers(workerStartBytes.base + workerZones * workerStartBytes.perZone);
-      return problemWith(threadBytes + secondaries * secondaryZoneBytes);
+      const bytesPerWorker =
+        workerZones === 0 ? 0 : workerStartBytes.base + workerZones * workerStartBytes.perZone;
+      return problemWith(bytesPerWorker, secondaries * secondaryZoneBytes);
     },
-    workerProblem: () => problemWith(forAllWorkers(workerStartBytesMin)),
+    workerProblem: () => problemWith(workerStartBytesMin),
     forHttps: () => ({
       memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes),
       hasMemory: () => hasRoom(memory, httpsReserveBytes),
