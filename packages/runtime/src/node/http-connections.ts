@@ -40,7 +40,7 @@ export class HttpConnections {
   }
 
   add(socket: Socket): void {
-    this.#checkMemory(connectionBytes);
+    this.checkMemory(connectionBytes);
     if (this.#connections.size >= this.#limits.connectionsMax && !this.#evictIdle()) {
       socket.destroy();
       return;
@@ -104,7 +104,7 @@ export class HttpConnections {
       this.#addBytes(connection, bytes);
       // An upload is progress too.
       if (bytes > 0) this.touch(client);
-      if (bytes > 0) this.#checkMemory(bytes);
+      if (bytes > 0) this.checkMemory(bytes);
       if (this.#bufferedBytes <= this.#limits.bufferedBytesMax) return;
       let largest = connection;
       for (const each of this.#connections.values())
@@ -117,16 +117,8 @@ export class HttpConnections {
     };
   }
 
-  destroyAll(): void {
-    for (const { socket } of this.#connections.values()) socket.destroy();
-  }
-
-  #addBytes(connection: Connection, bytes: number): void {
-    connection.bufferedBytes += bytes;
-    this.#bufferedBytes += bytes;
-  }
-
-  #checkMemory(allocatedBytes: number): void {
+  /** Counts an allocation, and enforces `hasMemory` after each MiB. */
+  checkMemory(allocatedBytes: number): void {
     this.#uncheckedBytes += allocatedBytes;
     if (this.#uncheckedBytes < memoryCheckBytes) return;
     this.#uncheckedBytes = 0;
@@ -140,6 +132,15 @@ export class HttpConnections {
       .slice(0, Math.ceil(open.length / 2));
     this.#log.warn("memory is low; closing http connections", { count: closing.length });
     for (const connection of closing) this.#close(connection);
+  }
+
+  destroyAll(): void {
+    for (const { socket } of this.#connections.values()) socket.destroy();
+  }
+
+  #addBytes(connection: Connection, bytes: number): void {
+    connection.bufferedBytes += bytes;
+    this.#bufferedBytes += bytes;
   }
 
   #close(connection: Connection): void {

@@ -19,6 +19,8 @@ export interface Peer {
 
 export interface ExchangeOptions {
   readonly handler: HttpHandler;
+  /** If set, this is sent at once, without reading the body or calling the handler. */
+  readonly refusal: HttpResponse | undefined;
   readonly bodyBytesMax: number;
   readonly requestMs: number;
   readonly peer: Peer;
@@ -30,7 +32,7 @@ export interface ExchangeOptions {
 }
 
 /** The approximate memory of an exchange without its headers and bodies. */
-const exchangeBytes = 6 * 1024;
+export const exchangeBytes: number = 6 * 1024;
 /** The approximate memory of a header's name or value, without its text. */
 const headerStringBytes = 128;
 /** A larger response counts as this size, so that a response of any size can be sent. */
@@ -90,6 +92,10 @@ export class HttpExchange {
     try {
       const { rawHeaders, url = "" } = this.#request;
       this.#countBytes(exchangeBytes + url.length + headerBytes(rawHeaders));
+      if (this.#options.refusal !== undefined) {
+        await this.#refuse(this.#options.refusal, true);
+        return await this.#closed;
+      }
       const body = await readRequestBody(this.#request, this.#options, this.#countBytes);
       this.#countBytes(headerBytes(this.#request.rawTrailers));
       await this.#pipelineTurn();
@@ -97,7 +103,11 @@ export class HttpExchange {
       if (body.kind === "complete" && body.bytes.length > largeBodyBytes)
         await nodeClock.sleep(0, this.#abort.signal).catch(() => {});
       if (this.#isClosed) return;
-      if (body.kind === "too large") await this.#refuseBody(body.unread);
+      if (body.kind === "too large")
+        await this.#refuse(
+          plainText(413, `the request body is larger than ${this.#options.bodyBytesMax} bytes\n`),
+          body.unread,
+        );
       else await this.#send(await this.#callHandler(body.bytes));
     } catch (error) {
       this.#options.log.debug("http request aborted", { target: this.#request.url, error });
@@ -146,10 +156,9 @@ export class HttpExchange {
       this.#options.log.error("http handler failed", { method, target, error });
   }
 
-  /** Responds with 413, and closes the connection or stream if more of the body may follow. */
-  async #refuseBody(unread: boolean): Promise<void> {
+  /** Sends the answer, and closes the connection or stream if more of the body may follow. */
+  async #refuse(answer: HttpResponse, unread: boolean): Promise<void> {
     const response = this.#response;
-    const answer = plainText(413, `the request body is larger than ${this.#options.bodyBytesMax} bytes\n`);
     const close = unread && !isHttp2(response) ? { connection: "close" } : {};
     await this.#send({ ...answer, headers: { ...answer.headers, ...close } });
     // RFC 9113 §8.1: after a complete response, a reset with NO_ERROR asks the client to stop sending.

@@ -210,6 +210,20 @@ describe("the HTTPS server", () => {
       other.destroy();
     });
 
+  for (const [status, headers] of [
+    [405, { ":method": "CONNECT", ":authority": "127.0.0.1:9" }],
+    [417, { ":method": "POST", expect: "x" }],
+  ] as const)
+    it(`closes an unfinished stream after a ${status} response`, async () => {
+      await using server = await serve(whoAmI, certificates.server);
+      const session = openSession(server);
+      const stream = session.request(headers).resume();
+      const [head] = (await once(stream, "response")) as [Record<string, unknown>];
+      assert.equal(head[":status"], status);
+      await once(stream, "close");
+      session.destroy();
+    });
+
   it("counts trailers in the buffers", async () => {
     await using server = await serve(whoAmI, certificates.server, { bufferedBytesMax: 20_000 });
     const session = openSession(server);
@@ -387,6 +401,13 @@ describe("the plain HTTP server", () => {
     assert.equal(hasMemory.mock.callCount(), 3);
   });
 
+  it("checks the memory while it drops pipelined requests", async (context) => {
+    const hasMemory = context.mock.fn(() => true);
+    await using server = await serve(whoAmI, undefined, { hasMemory, streamsMax: 1 });
+    await closeOf(send(server, "GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(400)).resume());
+    assert.equal(hasMemory.mock.callCount(), 2);
+  });
+
   it("closes a connection that pipelines too many requests", async () => {
     let underWay = 0;
     const handler: HttpHandler = async ({ signal }) => {
@@ -474,7 +495,13 @@ function serve(
   limits: Partial<
     Pick<
       HttpServerOptions,
-      "requestMs" | "idleMs" | "connectionsMax" | "bodyBytesMax" | "bufferedBytesMax" | "hasMemory"
+      | "requestMs"
+      | "idleMs"
+      | "connectionsMax"
+      | "bodyBytesMax"
+      | "bufferedBytesMax"
+      | "hasMemory"
+      | "streamsMax"
     >
   > = {},
 ): Promise<HttpServer> {

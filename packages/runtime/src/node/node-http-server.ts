@@ -5,9 +5,10 @@ import { Server as TlsServer, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
-import { NetworkError, type HttpServer, type HttpServerOptions } from "../network.ts";
+import { NetworkError, type HttpResponse, type HttpServer, type HttpServerOptions } from "../network.ts";
+import { plainText } from "../plain-text.ts";
 import { clientCertificateOf } from "./client-certificate.ts";
-import { HttpExchange, type NodeResponse, type Peer } from "./http-exchange.ts";
+import { exchangeBytes, HttpExchange, type NodeResponse, type Peer } from "./http-exchange.ts";
 import { HttpConnections, remoteOf } from "./http-connections.ts";
 import { listenOn, secureContextOf } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
@@ -138,6 +139,14 @@ class NodeHttpServer {
       ...(tls.clientCaPem === undefined ? {} : { requestCert: true, rejectUnauthorized: false }),
     });
     server.on("request", (request, response) => this.#exchange(request, response));
+    // Node would refuse these itself, but keep their streams open outside the limits.
+    server.on("checkExpectation", (request: NodeRequest, response: NodeResponse) =>
+      this.#exchange(request, response, plainText(417, "unsupported expectation\n")),
+    );
+    server.on("connect", (request: NodeRequest, response: NodeResponse) => {
+      if ("stream" in request) this.#exchange(request, response, plainText(405, "method not allowed\n"));
+      else request.socket.destroy();
+    });
     server.on("session", (session) => {
       this.#sessions.add(session);
       session.once("close", () => this.#sessions.delete(session));
@@ -150,7 +159,7 @@ class NodeHttpServer {
     return server;
   }
 
-  #exchange(request: NodeRequest, response: NodeResponse): void {
+  #exchange(request: NodeRequest, response: NodeResponse, refusal?: HttpResponse): void {
     const peer = this.#peerOf(request);
     if ("stream" in request && this.#connections.isClosed(peer.client)) {
       request.stream.session?.destroy();
@@ -158,6 +167,8 @@ class NodeHttpServer {
     }
     if (this.#isFlood(request, peer)) {
       request.socket.destroy();
+      // Node parses the rest of what it has read, which can be thousands of requests.
+      this.#connections.checkMemory(exchangeBytes);
       return;
     }
     const exchange: HttpExchange = new HttpExchange(request, response, {
@@ -165,6 +176,7 @@ class NodeHttpServer {
         this.#connections.markBusy(peer.client, exchange.onClose);
         return this.#options.handler(complete);
       },
+      refusal,
       bodyBytesMax: this.#options.bodyBytesMax,
       requestMs: this.#options.requestMs ?? requestMs,
       peer,
