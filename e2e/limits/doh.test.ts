@@ -40,7 +40,11 @@ await describeLimits("DNS over HTTPS", () => {
       for (let index = 0; index < 150 && container.running; index++) {
         const session = open({ initialWindowSize: 0 });
         for (let count = 0; count < 100; count++) session.request(requests[index % 3]).on("error", () => {});
-        await new Promise((resolve) => session.once("remoteSettings", resolve).once("close", resolve));
+        await new Promise((resolve, reject) => {
+          session.once("remoteSettings", resolve).once("close", resolve);
+          // At its limit, the server can thrash for minutes before it is OOM-killed.
+          setTimeout(() => reject(new Error("the server has stalled")), 10_000).unref();
+        });
       }
       assert.equal((await container.memory()).oomKills, 0);
       await untilLogged(container, /http buffers are full/);
