@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { readFile, writeFile } from "node:fs/promises";
+import { chmod, readFile, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { test } from "node:test";
+import { connect as connectTls } from "node:tls";
 import { run } from "../../test/support/command.ts";
 import { dig } from "../../test/support/dig.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { freePort, freePorts } from "../../test/support/free-port.ts";
+import { TestAuthority } from "../../test/support/test-authority.ts";
 import {
   describeLimits,
   folder,
@@ -15,6 +17,7 @@ import {
   untilLogged,
   zoneHead,
 } from "./harness.ts";
+import { paddedQuery, pipeline } from "./tcp-clients.ts";
 
 /** Writes NAME.yaml for the zone NAME.test, and returns a function that sends it an update. */
 async function configureUpdates(
@@ -91,42 +94,41 @@ await describeLimits("meridian dns", () => {
     }
   });
 
-  test("1,000 clients that pipeline queries over TCP and do not read fit under 128 MiB", async () => {
-    const port = await freePort();
-    await writeFile(`${folder}/tcp.zone`, zoneHead);
-    const zones = [{ origin: "test", file: "tcp.zone" }];
-    const config = {
-      listen: [`${server}:${port}`],
-      workers: 1,
-      tcp: { connectionsPerClientMax: 1_000 },
-      zones,
-    };
-    await writeFile(`${folder}/tcp.yaml`, JSON.stringify(config));
-    await using container = await start("dns --config /data/tcp.yaml", 128);
-    await untilLogged(container, /^Serving/m);
-    const query = Buffer.from(
-      "001a" + "000100000001000000000000" + "03777777047465737400" + "00010001",
-      "hex",
-    );
-    const queries = Buffer.concat(Array.from({ length: 10_000 }, () => query));
-    const sockets = Array.from({ length: 1_000 }, () =>
-      connect(port, server)
-        .on("error", () => {})
-        .pause(),
-    );
-    try {
-      await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.write(queries, resolve))));
-      await eventually("a new connection is answered", async () => {
-        assert.equal(
-          (await run("dig", [`@${server}`, "-p", `${port}`, "+tcp", "+short", "www.test"])).stdout.trim(),
-          "192.0.2.1",
-        );
-      });
-    } finally {
-      for (const socket of sockets) socket.destroy();
-    }
-    assert.ok(container.running, container.log());
-  });
+  for (const transport of ["tcp", "tls"]) {
+    test(`1,000 clients that pipeline queries over ${transport} and do not read fit under 128 MiB`, async () => {
+      const [tcpPort = 0, tlsPort = 0] = await freePorts(2);
+      const authority = await TestAuthority.create(folder);
+      await chmod((await authority.issueServer("dot", [server])).privateKeyFile, 0o644);
+      await writeFile(`${folder}/tcp.zone`, zoneHead);
+      const config = {
+        listen: [`${server}:${tcpPort}`],
+        workers: 1,
+        tcp: { connectionsPerClientMax: 1_000 },
+        tls: { certificate: "dot.crt", privateKey: "dot.key", listen: [`${server}:${tlsPort}`] },
+        zones: [{ origin: "test", file: "tcp.zone" }],
+      };
+      await writeFile(`${folder}/tcp.yaml`, JSON.stringify(config));
+      await using container = await start("dns --config /data/tcp.yaml", 128);
+      await untilLogged(container, /^Serving/m);
+      const port = transport === "tls" ? tlsPort : tcpPort;
+      const open = () =>
+        transport === "tls"
+          ? connectTls(port, server, { ca: authority.certificatePem })
+          : connect(port, server);
+      for (const paddingBytes of [0, 15_000]) {
+        const isAnswered = async () => {
+          const args = [`@${server}`, "-p", `${port}`, `+${transport}`, "+short", "www.test"];
+          assert.equal((await run("dig", args)).stdout.trim(), "192.0.2.1");
+        };
+        await Promise.all([
+          pipeline(paddedQuery("www.test", "A", paddingBytes), open),
+          eventually("a new connection is answered", isAnswered),
+        ]);
+        await eventually("the server still answers", isAnswered);
+      }
+      assert.ok(container.running, container.log());
+    });
+  }
 
   test("thousands of small zones are refused if the UDP worker would not fit beside them", async () => {
     await writeFile(`${folder}/tiny.zone`, zoneHead);

@@ -38,6 +38,7 @@ export type { QueryLogCounters, QueryLogOptions } from "./server/query-log.ts";
 export { registerDnsMetrics } from "./server/metrics.ts";
 export type { DnsMetricsSources, PartCounters } from "./server/metrics.ts";
 export type { TcpCounters, TcpLimits } from "./server/tcp-sessions.ts";
+export type { TlsMemory } from "./server/tls-memory.ts";
 export { TlsIdentityFiles } from "./server/tls-identity.ts";
 export type { TlsIdentityFilesOptions } from "./server/tls-identity.ts";
 export { answerProxied } from "./server/proxy-datagrams.ts";

@@ -164,6 +164,6 @@ test("the HTTPS listeners share memoryBytes, which only lowers their limits", as
   };
   assert.deepEqual(await limitsOf(0), [1_000, 64]);
   assert.deepEqual(await limitsOf(1_024), [1_000, 64]);
-  assert.deepEqual(await limitsOf(40), [256, 10]);
-  assert.deepEqual(await limitsOf(40, [443, 8443]), [128, 5]);
+  assert.deepEqual(await limitsOf(40), [160, 10]);
+  assert.deepEqual(await limitsOf(40, [443, 8443]), [80, 5]);
 });

@@ -14,6 +14,7 @@ import { dohHandler, dohQuestionOctetsMax } from "./doh-handler.ts";
 import { answerProxied } from "./proxy-datagrams.ts";
 import { ProxySources } from "./proxy-sources.ts";
 import { TcpSessions, type TcpCounters, type TcpLimits } from "./tcp-sessions.ts";
+import { tlsConnectionsMax, type TlsMemory } from "./tls-memory.ts";
 import { UdpRequests } from "./udp-requests.ts";
 
 /** The authority, listeners and limits of a DNS server. */
@@ -23,19 +24,16 @@ export interface ServeDnsOptions {
   readonly listen: readonly Endpoint[];
   readonly tcp?: TcpLimits;
   /** DNS over TLS (RFC 7858), usually on port 853. The `tcp` limits apply. Off by default. */
-  readonly tls?: { readonly listen: readonly Endpoint[]; readonly identity: TlsServerIdentity } | undefined;
+  readonly tls?:
+    ({ readonly listen: readonly Endpoint[]; readonly identity: TlsServerIdentity } & TlsMemory) | undefined;
   /** DNS over HTTPS (RFC 8484), HTTP/2 and HTTP/1.1. Off by default. */
   readonly https?:
-    | {
+    | ({
         readonly listen: readonly Endpoint[];
         readonly identity: TlsServerIdentity;
         /** Default `/dns-query`. */
         readonly path?: string | undefined;
-        /** Lowers the limits on connections and buffers to fit all HTTPS listeners in this much. Default: no limit. */
-        readonly memoryBytes?: number | undefined;
-        /** See `HttpServerOptions.hasMemory`. */
-        readonly hasMemory?: (() => boolean) | undefined;
-      }
+      } & TlsMemory)
     | undefined;
   /**
    * The networks of trusted proxies, such as `10.0.0.0/8`. Their traffic must start with a PROXY protocol v2 header,
@@ -83,8 +81,8 @@ const dotProtocols = ["dot"] as const;
 const httpConnectionsMax = 1_000;
 const httpStreamsMax = 100;
 const httpBufferedBytesMax = 64 * 2 ** 20;
-/** A connection takes up to 100 KiB with incomplete headers. The rest is left for the buffers. */
-const httpConnectionBytes = 160 * 1024;
+/** Clients that do not read their responses must leave connections for others. */
+const httpBusyShare = 7 / 8;
 const httpBufferShare = 1 / 4;
 const httpRequestMs = 8_000;
 const httpIdleMs = 20_000;
@@ -147,6 +145,7 @@ class DnsListeners {
       requests,
       proxies: this.#proxies,
       limits: options.tcp ?? {},
+      tlsMemory: options.tls,
       onIdleMs: (idleMs) => (authority.tcpIdleMs = idleMs),
     });
     this.counters = Object.assign(this.#sessions.counters, {
@@ -177,6 +176,7 @@ class DnsListeners {
     }
     for (const endpoint of https?.listen ?? []) {
       const memoryBytes = (https!.memoryBytes ?? Infinity) / https!.listen.length;
+      const connectionsMax = Math.min(httpConnectionsMax, tlsConnectionsMax(memoryBytes));
       this.https.push(
         await this.#runtime.network.serveHttp({
           ...endpoint,
@@ -190,7 +190,8 @@ class DnsListeners {
             isPrivate: this.#options.authority.hasInternalClients,
           }),
           bodyBytesMax: dohQuestionOctetsMax,
-          connectionsMax: Math.min(httpConnectionsMax, Math.ceil(memoryBytes / httpConnectionBytes)),
+          connectionsMax,
+          busyConnectionsMax: Math.ceil(httpBusyShare * connectionsMax),
           streamsMax: httpStreamsMax,
           bufferedBytesMax: Math.min(httpBufferedBytesMax, Math.ceil(memoryBytes * httpBufferShare)),
           hasMemory: https!.hasMemory,

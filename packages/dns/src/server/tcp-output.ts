@@ -17,8 +17,12 @@ export class TcpOutput {
   readonly #answer: Uint8Array = this.#octets.subarray(0, messageOctetsMax);
   #end: number = batchAt;
 
+  get length(): number {
+    return this.#end - batchAt;
+  }
+
   get full(): boolean {
-    return this.#end - batchAt >= batchOctetsMax;
+    return this.length >= batchOctetsMax;
   }
 
   /** Answers the message at `input[at]` and adds the response to the batch. Returns the result of `answer`. */

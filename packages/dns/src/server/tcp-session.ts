@@ -40,6 +40,8 @@ export interface TcpSessionHost {
   readonly onActive: (session: TcpSession, questions: number) => void;
   /** Called with each change of `bufferedBytes`. It may reset any session. */
   readonly onBuffered: (changeBytes: number) => void;
+  /** Called with the bytes that a TLS connection has received and sent, which become garbage. It may reset any session. */
+  readonly onTlsTraffic: (bytes: number) => void;
   readonly onClose: (session: TcpSession) => void;
 }
 
@@ -89,6 +91,8 @@ export class TcpSession implements StreamSink {
   /** Answers to queries that the client has not read. Transfers are often congested, and have their own limits. */
   #unsentBytes = 0;
   #unsentBatch: Uint8Array | undefined;
+  /** Received and sent since the last `#countBuffers`. */
+  #trafficBytes = 0;
   #abort: AbortController | undefined;
   #onDrain: (() => void)[] = [];
   #peerEnded = false;
@@ -116,6 +120,7 @@ export class TcpSession implements StreamSink {
 
   onOctets(octets: Uint8Array): void {
     if (this.end !== undefined || this.#sentEnd) return;
+    this.#trafficBytes += octets.length;
     if (this.#awaitsProxy) this.#readProxyHeader(octets);
     else this.#read(octets);
     this.#countBuffers();
@@ -177,6 +182,9 @@ export class TcpSession implements StreamSink {
     const changeBytes = bytes - this.bufferedBytes;
     this.bufferedBytes = bytes;
     if (changeBytes !== 0) this.#host.onBuffered(changeBytes);
+    const trafficBytes = this.#trafficBytes;
+    this.#trafficBytes = 0;
+    if (this.transport === "tls" && trafficBytes > 0) this.#host.onTlsTraffic(trafficBytes);
   }
 
   #readProxyHeader(octets: Uint8Array): void {
@@ -334,6 +342,7 @@ export class TcpSession implements StreamSink {
 
   #flush(): void {
     const wasCongested = this.congestedSinceMs !== undefined;
+    this.#trafficBytes += this.#host.output.length;
     const batch = this.#host.output.flush(this.#connection);
     this.#checkCongestion();
     if (wasCongested || this.congestedSinceMs === undefined) return;

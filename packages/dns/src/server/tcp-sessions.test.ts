@@ -403,3 +403,38 @@ test("the connections that buffer the most are evicted once all hold 8 MiB", asy
   await settle(sim);
   assert.equal(server.counters.tcpEvicted, 12);
 });
+
+const tls = { listen: [tlsEndpoint], identity: { certificatePem: "", privateKeyPem: "" } };
+
+for (const [name, tcp, expected] of [
+  [
+    "lowers the default limit on TLS connections only",
+    { connectionsMax: 1_000 },
+    ["open", "broken", "open", "open"],
+  ],
+  ["does not lower a raised connection limit", { connectionsMax: 1_001 }, ["open", "open", "open", "open"]],
+] as const) {
+  test(`memoryBytes ${name}`, async () => {
+    const { sim, connect } = await start({ tcp, tls: { ...tls, memoryBytes: 512 * 1024 } });
+    const peers: Peer[] = [];
+    for (const to of [endpoint, tlsEndpoint, tlsEndpoint, tlsEndpoint])
+      peers.push(await connect(undefined, to));
+    await settle(sim);
+    assert.deepEqual(
+      peers.map(({ state }) => state),
+      expected,
+    );
+  });
+}
+
+test("while memory is low, traffic evicts half of the TLS connections until few are left", async () => {
+  let hasMemory = true;
+  const { sim, server, connect } = await start({ tls: { ...tls, hasMemory: () => hasMemory } });
+  const plain = await connect();
+  for (let count = 0; count < 79; count++) await connect(undefined, tlsEndpoint);
+  const active = await connect(undefined, tlsEndpoint);
+  hasMemory = false;
+  await sim.complete(active.connection.write(concat(...Array.from({ length: 30_000 }, () => www))));
+  await settle(sim, 2_000);
+  assert.deepEqual([server.counters.tcpEvicted, plain.state, active.frames.length], [40, "open", 30_000]);
+});

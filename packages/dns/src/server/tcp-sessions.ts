@@ -4,6 +4,7 @@ import type { ProxySources } from "./proxy-sources.ts";
 import { TcpOutput } from "./tcp-output.ts";
 import { TcpSession, type TcpSessionHost } from "./tcp-session.ts";
 import { TcpSlices } from "./tcp-slices.ts";
+import { tlsConnectionsMax, type TlsMemory } from "./tls-memory.ts";
 
 /** Timeout for the first query of a connection. */
 const firstQueryTimeoutMs = 8_000;
@@ -12,9 +13,15 @@ export const congestedMs = 10_000;
 /** Above this fraction of the connection limit, the idle timeout drops to `crowdedIdleMs`. */
 const crowdedShare = 0.75;
 const crowdedIdleMs = 3_000;
+const defaultConnectionsMax = 1_000;
 const sweepMs = 1_000;
 /** The limit on all connections' buffers. A few clients can pipeline much, but not all at once. */
 const bufferedBytesMax = { perConnection: 8 * 1024, atLeast: 8 * 2 ** 20 };
+/** The approximate memory of an idle TLS connection. */
+const tlsConnectionBytes = 64 * 1024;
+const memoryCheckBytes = 2 ** 20;
+/** Up to this many TLS connections are served even if memory is low, because closing them would free little. */
+const fewTlsConnections = 48;
 
 /** Resource limits for TCP and TLS connections. */
 export interface TcpLimits {
@@ -55,6 +62,7 @@ export interface TcpSessionsOptions {
   readonly requests: () => RequestPipeline | undefined;
   readonly proxies: ProxySources;
   readonly limits: TcpLimits;
+  readonly tlsMemory?: TlsMemory | undefined;
   /** Called with the idle timeout to advertise in the TCP keepalive option, initially and whenever it changes. */
   readonly onIdleMs: (idleMs: number) => void;
 }
@@ -75,10 +83,13 @@ export class TcpSessions {
   readonly #idleMs: number;
   readonly #connectionsMax: number;
   readonly #perClientMax: number;
+  readonly #tlsConnectionsMax: number;
   readonly #host: TcpSessionHost;
   /** Ordered by last activity, longest idle first. */
   readonly #sessions = new Set<TcpSession>();
   readonly #perClient = new Map<string, number>();
+  #tlsCount = 0;
+  #uncheckedTlsBytes = 0;
   #bufferedBytes = 0;
   #crowded = false;
   #draining = false;
@@ -90,8 +101,10 @@ export class TcpSessions {
     this.#runtime = runtime;
     this.#options = options;
     this.#idleMs = limits.idleMs ?? 30_000;
-    this.#connectionsMax = limits.connectionsMax ?? 1_000;
+    this.#connectionsMax = limits.connectionsMax ?? defaultConnectionsMax;
     this.#perClientMax = limits.connectionsPerClientMax ?? 100;
+    const isRaised = this.#connectionsMax > defaultConnectionsMax;
+    this.#tlsConnectionsMax = isRaised ? Infinity : tlsConnectionsMax(options.tlsMemory?.memoryBytes);
     this.#host = {
       answer: options.answer,
       requests: options.requests,
@@ -103,6 +116,7 @@ export class TcpSessions {
       questionsMax: limits.questionsMax ?? Infinity,
       onActive: (session, questions) => this.#recordActivity(session, questions),
       onBuffered: (changeBytes) => this.#addBufferedBytes(changeBytes),
+      onTlsTraffic: (bytes) => this.#checkTlsMemory(bytes),
       onClose: (session) => this.#remove(session),
     };
     options.onIdleMs(this.#idleMs);
@@ -119,10 +133,16 @@ export class TcpSessions {
       session.reset("evicted");
       return session;
     }
-    if (this.#sessions.size >= this.#connectionsMax) this.#evict();
+    if (transport === "tls") {
+      this.#checkTlsMemory(tlsConnectionBytes);
+      if (this.#tlsCount >= this.#tlsConnectionsMax) this.#evict(isTls);
+      this.#tlsCount++;
+    }
+    if (this.#sessions.size >= this.#connectionsMax) this.#evict(() => true);
     const { network } = session;
     const clientConnections = this.#perClient.get(network) ?? 0;
-    if (clientConnections >= this.#perClientMax && !session.proxied) this.#evict(network);
+    if (clientConnections >= this.#perClientMax && !session.proxied)
+      this.#evict((each) => each.network === network);
     this.#perClient.set(network, (this.#perClient.get(network) ?? 0) + 1);
     this.counters.tcpConnections++;
     this.#sessions.add(session);
@@ -168,9 +188,21 @@ export class TcpSessions {
     if (largest !== undefined) this.#close(largest, "evicted");
   }
 
+  /** Counts an allocation, and enforces `hasMemory` after each MiB. */
+  #checkTlsMemory(allocatedBytes: number): void {
+    this.#uncheckedTlsBytes += allocatedBytes;
+    if (this.#uncheckedTlsBytes < memoryCheckBytes) return;
+    this.#uncheckedTlsBytes = 0;
+    if (this.#options.tlsMemory?.hasMemory?.() !== false || this.#tlsCount <= fewTlsConnections) return;
+    const count = Math.ceil(this.#tlsCount / 2);
+    this.#runtime.log.warn("memory is low; closing DNS over TLS connections", { count });
+    for (const session of [...this.#sessions].filter(isTls).slice(0, count)) this.#close(session, "evicted");
+  }
+
   /** Stops tracking a session. Safe to call more than once. */
   #remove(session: TcpSession): void {
     if (!this.#sessions.delete(session)) return;
+    if (isTls(session)) this.#tlsCount--;
     const left = (this.#perClient.get(session.network) ?? 1) - 1;
     if (left > 0) this.#perClient.set(session.network, left);
     else this.#perClient.delete(session.network);
@@ -190,11 +222,11 @@ export class TcpSessions {
     this.#options.onIdleMs(crowded ? Math.min(crowdedIdleMs, this.#idleMs) : this.#idleMs);
   }
 
-  /** Evicts the longest idle connection, of all or of one client. Busy connections are evicted last. */
-  #evict(network?: string): void {
+  /** Evicts the longest idle connection among the candidates. Busy connections are evicted last. */
+  #evict(isCandidate: (session: TcpSession) => boolean): void {
     let longest: TcpSession | undefined;
     for (const session of this.#sessions) {
-      if (network !== undefined && session.network !== network) continue;
+      if (!isCandidate(session)) continue;
       longest ??= session;
       if (session.busy) continue;
       longest = session;
@@ -222,4 +254,8 @@ export class TcpSessions {
     this.#stopSweep =
       this.#sessions.size > 0 ? this.#runtime.clock.after(sweepMs, () => this.#sweep()) : undefined;
   }
+}
+
+function isTls({ transport }: TcpSession): boolean {
+  return transport === "tls";
 }

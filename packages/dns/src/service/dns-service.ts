@@ -210,6 +210,7 @@ export class DnsService implements AsyncDisposable {
     const { network } = this.#runtime;
     const tlsListen = await expandWildcards(network, tls?.listen ?? []);
     const httpsListen = await expandWildcards(network, https?.listen ?? []);
+    const tlsMemory = limits.forTls(tlsListen.length > 0 && httpsListen.length > 0 ? 2 : 1);
     // Warm up the update path while the worker threads start on another core.
     const [server] = await Promise.all([
       serveDns(this.#runtime, {
@@ -217,8 +218,8 @@ export class DnsService implements AsyncDisposable {
         listen: settings.listen,
         tcp: settings.tcp,
         proxies,
-        tls: identity && tls && { listen: tlsListen, identity },
-        https: identity && https && { ...https, ...limits.forHttps(), listen: httpsListen, identity },
+        tls: identity && tls && { ...tlsMemory, listen: tlsListen, identity },
+        https: identity && https && { ...https, ...tlsMemory, listen: httpsListen, identity },
         answer: log?.noting(this.#authority.answer),
         serveUdp: workers?.serveUdp,
       }),

@@ -152,7 +152,7 @@ export class HttpConnections {
     const { busyConnectionsMax } = this.#limits;
     if (this.#connections.size <= busyConnectionsMax) return;
     const busy = [...this.#connections].filter(([, { handled }]) => handled.size > 0);
-    for (const [key, { socket }] of busy.slice(0, -busyConnectionsMax)) {
+    for (const [key, { socket }] of busy.slice(0, Math.max(0, busy.length - busyConnectionsMax))) {
       this.#connections.delete(key);
       // A reset also frees the unsent data in the kernel, but fails during a shutdown of the socket.
       if (socket.writable) socket.resetAndDestroy();

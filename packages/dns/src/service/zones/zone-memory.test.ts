@@ -94,11 +94,12 @@ test("a refusal suggests a change to the workers only if that would be enough", 
 });
 
 test("DNS over HTTPS gets what the zones leave, and at least 16 MiB", () => {
-  const mebibytes = (served: number): number => limitsOf({ served }).forHttps().memoryBytes / mebibyte;
+  const mebibytes = (served: number): number => limitsOf({ served }).forTls().memoryBytes / mebibyte;
   assert.deepEqual([mebibytes(0), mebibytes(100), mebibytes(200)], [168, 68, 16]);
+  assert.equal(limitsOf({}).forTls(2).memoryBytes, 84 * mebibyte);
 });
 
 test("DNS over HTTPS is short of memory near the limit, unless that is due to garbage", () => {
-  assert.equal(limitsOf({ live: 230, garbage: 20 }).forHttps().hasMemory(), true);
-  assert.equal(limitsOf({ live: 240 }).forHttps().hasMemory(), false);
+  assert.equal(limitsOf({ live: 230, garbage: 20 }).forTls().hasMemory(), true);
+  assert.equal(limitsOf({ live: 240 }).forTls().hasMemory(), false);
 });

@@ -19,8 +19,8 @@ const smallLoadBytes = mebibyte / 2;
 /** A full collection is a pause that the reload of a small zone is not worth. */
 const discardedBytesMin = 4 * mebibyte;
 
-/** For the kernel's memory of sockets, and for what HTTPS clients allocate between two checks. */
-const httpsReserveBytes = 16 * mebibyte;
+/** For the kernel's memory of sockets, and for what TLS and HTTPS clients allocate between two checks. */
+const tlsReserveBytes = 16 * mebibyte;
 
 /** The memory limits of a server's zones. */
 export interface ZoneLimits {
@@ -45,8 +45,8 @@ export interface ZoneLimits {
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
   /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
   workerProblem(): string | undefined;
-  /** The memory options of DNS over HTTPS, which gets what the zones loaded so far leave. */
-  forHttps(): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
+  /** The memory of DNS over TLS or over HTTPS. They share what the zones loaded so far leave, if `serverCount` is 2. */
+  forTls(serverCount?: number): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
 }
@@ -138,9 +138,9 @@ export function zoneLimits(
       return problemWith(bytesPerWorker, secondaries * secondaryZoneBytes);
     },
     workerProblem: () => problemWith(workerStartBytesMin),
-    forHttps: () => ({
-      memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes),
-      hasMemory: () => hasRoom(memory, httpsReserveBytes),
+    forTls: (serverCount = 1) => ({
+      memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes) / serverCount,
+      hasMemory: () => hasRoom(memory, tlsReserveBytes),
     }),
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
