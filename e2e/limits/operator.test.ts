@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import { createSocket } from "node:dgram";
 import { writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -438,6 +439,19 @@ await describeLimits("the operator", () => {
         await operator.untilAnswered("h1999.cloud.example.com", ["192.0.2.1"]);
       }
     }
+  });
+
+  test("60 kB requests over UDP do not exhaust the operator's memory", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator({ memoryLimitBytes: 128 * 2 ** 20 });
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    const request = paddedQuery("cloud.example.com", "IXFR", 60_000).subarray(2);
+    const socket = createSocket("udp4");
+    for (let count = 0; count < 50_000; count++)
+      await new Promise((resolve) => socket.send(request, operator.port, server, resolve));
+    socket.close();
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
   });
 
   test("a peer's hosts, local hosts and the caches share 128 MiB, also after a restart", async () => {

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 
 const clientCount = 1_000;
 const bytesPerClient = 200_000;
-const typeNumbers = { A: 1, AXFR: 252 };
+const typeNumbers = { A: 1, IXFR: 251, AXFR: 252 };
 
 const uint16 = (...values: number[]): Buffer => Buffer.from(values.flatMap((value) => [value >> 8, value]));
 

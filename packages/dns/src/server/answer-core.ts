@@ -53,6 +53,8 @@ const placeholderClient: DatagramClient = {
 };
 /** Each retry means that a change was published during the microsecond of a lookup, so this limit is never reached. */
 const triesMax = 1_000;
+/** A deferred message is copied and queued, and UDP has no flow control. A larger one must be sent over TCP. */
+const deferredDatagramOctetsMax = 4_096;
 
 /**
  * Answers plain queries from shared memory, in any thread. Outside the main thread, it returns `deferred` for NOTIFY,
@@ -236,7 +238,12 @@ export class AnswerCore {
   // oxlint-disable-next-line max-params -- allocates nothing
   #answer(client: DatagramClient, output: Uint8Array, defers: boolean): number {
     const code = this.#decideConsistently(client, output, defers);
-    return code === notHandled ? deferred : this.#complete(client, code);
+    if (code !== notHandled) return this.#complete(client, code);
+    if (client.transport !== "udp" || this.#query.end - this.#query.start <= deferredDatagramOctetsMax)
+      return deferred;
+    // Not NOERROR, which a client that ignores TC would take for an applied update.
+    this.#response.truncate();
+    return this.#complete(client, rcode.refused);
   }
 
   /** Finishes a response with rcode `code`: truncation, rate limiting, OPT record, counters and header. */

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { ReusedClient, silentLogger } from "@meridian/runtime";
+import { deferred, ReusedClient, silentLogger } from "@meridian/runtime";
 import { composeMessage, parseMessage, type Message } from "../message/message.ts";
 import {
   caseZoneText,
+  concat,
+  hex,
   loadZone,
   plainEdns,
   question,
@@ -270,4 +272,26 @@ test("a rejected signature is counted by its error, and as a NOTAUTH response", 
   for (const name of ["k", "unknown", "unknown"]) assert.equal(rcodeOf(await send(signed(name))), 9);
   assert.deepEqual(authority.tsigFailures, { BADKEY: 2, BADSIG: 1, BADTIME: 0, BADTRUNC: 0 });
   assert.deepEqual([authority.counters.queries, authority.counters.rcodes[9]], [3, 3]);
+});
+
+test("a request of over 4,096 bytes is deferred over TCP, and gets REFUSED with TC over UDP", () => {
+  const { authority } = createFixture();
+  const output = new Uint8Array(65_535);
+  const answerTo = (octets: number, transport: Transport): number => {
+    const ixfr = question("p.test", "IXFR");
+    const padding = octets - ixfr.length - 15;
+    const lengths = [padding + 4, 12, padding].flatMap((value) => [value >> 8, value & 255]);
+    const message = concat(
+      ixfr,
+      hex("00 0029 04d0 00000000"),
+      Uint8Array.from(lengths),
+      new Uint8Array(padding),
+    );
+    message[11] = 1;
+    const client = new ReusedClient(transport, { address: "192.0.2.200", port: 4_000 });
+    return authority.answer(message, 0, message.length, client, output);
+  };
+  assert.deepEqual([answerTo(4_096, "udp"), answerTo(4_097, "tcp")], [deferred, deferred]);
+  assert.ok(answerTo(4_097, "udp") > 0);
+  assert.deepEqual([output[2]! & 0x82, output[3]! & 15], [0x82, 5]);
 });
