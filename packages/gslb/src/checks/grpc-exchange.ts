@@ -38,14 +38,15 @@ export async function grpcExchange(
         te: "trailers",
       });
       const fields: IncomingHttpHeaders = {};
-      const chunks: Buffer[] = [];
+      const start = Buffer.alloc(prefixBytes + serving.length);
+      let filled = 0;
       call.on("response", (head) => Object.assign(fields, head));
       call.on("trailers", (trailers) => Object.assign(fields, trailers));
-      call.on("data", (chunk: Buffer) => chunks.push(chunk));
+      call.on("data", (chunk: Buffer) => (filled += chunk.copy(start, filled)));
       call.on("error", reject);
       call.on("close", () => {
         if (fields[":status"] === undefined) return reject(new Error("the server sent no HTTP/2 response"));
-        const status = Buffer.concat(chunks).subarray(prefixBytes, prefixBytes + serving.length);
+        const status = start.subarray(prefixBytes);
         const isServing = fields["grpc-status"] === "0" && status.equals(serving);
         resolve({
           kind: "responded",
