@@ -27,3 +27,26 @@ for (const [when, ending] of [
       assert.deepEqual(indexes, [...Array(500).keys()]);
     },
   );
+
+test(
+  "a stalled reader does not stop the process, and the dropped lines are counted",
+  { timeout: 60_000 },
+  async (t) => {
+    const script = `
+    import { pinoLogger } from ${JSON.stringify(new URL("./pino-logger.js", import.meta.url))};
+    const log = pinoLogger({ format: "json", level: "info" });
+    for (let index = 0; index < 500; index++) log.info("x".repeat(10_000), { index });
+    console.log("logged");
+    process.stdin.resume()`;
+    const child = spawn(process.execPath, ["--input-type=module", "--eval", script]);
+    t.after(() => child.kill("SIGKILL"));
+    await once(child.stdout, "data");
+    let written = 0;
+    for await (const line of createInterface(child.stderr)) {
+      const { index, lines } = JSON.parse(line);
+      if (index === undefined) return assert.equal(written + lines, 500);
+      written++;
+    }
+    assert.fail("the dropped lines were not reported");
+  },
+);

@@ -17,10 +17,12 @@ export interface LogOptions {
 /** Fields with these names are redacted, at the top level and one level down. */
 const secretFields = ["token", "authorization", "password", "privateKeyPem", "privateKey", "kubeconfig"];
 
-/** The limit on buffered output while writes fail, for example because the disk is full. */
+/** The limit on buffered output while the disk or pipe is full. Further lines are dropped. */
 const unwrittenBytesMax = 2 * 2 ** 20;
-/** While a pipe is full, this much is buffered. Beyond that, a write waits for the reader, so that no line is lost. */
+/** While a pipe is full, this much is buffered. Beyond that, a write waits for the reader, so that a burst loses no line. */
 const backlogBytesMax = 2 ** 20;
+/** Writes stop waiting after this long, until the reader has caught up. A stalled reader must not prevent failovers. */
+const waitTimeoutMs = 500;
 const retryMs = 10;
 const exitTimeoutMs = 2_000;
 
@@ -30,8 +32,10 @@ const outputs = new Map<1 | 2, DestinationStream>();
 /** Implements `Logger` with pino. Writes are synchronous unless the pipe is full, so that a crash rarely loses lines. */
 export function pinoLogger(options: LogOptions): Logger {
   const { write, fd = 2 } = options;
+  const onDropped = (lines: number): void =>
+    root.error({ lines }, "log lines were dropped, because the log could not be written in time");
   const sink: DestinationStream =
-    write === undefined ? getOrInsert(outputs, fd, () => standardOutput(fd)) : { write };
+    write === undefined ? getOrInsert(outputs, fd, () => standardOutput(fd, onDropped)) : { write };
   const stream =
     options.format === "json"
       ? sink
@@ -40,7 +44,7 @@ export function pinoLogger(options: LogOptions): Logger {
             sink.write(prettyLine(line));
           },
         };
-  const root = pino(
+  const root: Pino = pino(
     {
       level: options.level,
       base: null,
@@ -64,11 +68,13 @@ function errorFields(error: unknown): unknown {
 }
 
 /** Ignores write errors, so that an unwritable log does not stop the server. */
-function standardOutput(fd: 1 | 2): DestinationStream {
+function standardOutput(fd: 1 | 2, onDropped: (lines: number) => void): DestinationStream {
   // Opening Node's own stream makes a pipe non-blocking.
   void (fd === 1 ? process.stdout : process.stderr);
   let retry: NodeJS.Timeout | undefined;
   let exitDeadlineMs: number | undefined;
+  let waitDeadlineMs: number | undefined;
+  let droppedLines = 0;
   const flush = (): void => {
     retry = undefined;
     process.off("exit", flushAtExit);
@@ -83,10 +89,21 @@ function standardOutput(fd: 1 | 2): DestinationStream {
     if (exitDeadlineMs !== undefined) return performance.now() < exitDeadlineMs;
     if (retry === undefined) process.on("exit", flushAtExit);
     retry ??= setTimeout(flush, retryMs).unref();
-    return writingBytes + queuedBytes > backlogBytesMax;
+    if (writingBytes + queuedBytes <= backlogBytesMax) return false;
+    waitDeadlineMs ??= performance.now() + waitTimeoutMs;
+    return performance.now() < waitDeadlineMs;
   };
   const sink = destination({ fd, sync: true, maxLength: unwrittenBytesMax, retryEAGAIN });
   sink.on("error", () => {});
+  sink.on("drop", () => droppedLines++);
+  sink.on("drain", () => {
+    // The event is delivered later, when the pipe can be full again.
+    if (retry !== undefined) return;
+    const lines = droppedLines;
+    waitDeadlineMs = undefined;
+    droppedLines = 0;
+    if (lines > 0) onDropped(lines);
+  });
   return sink;
 }
 
