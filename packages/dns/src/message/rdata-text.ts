@@ -2,6 +2,8 @@ import { DnsError } from "../dns-error.ts";
 import { readEscape } from "../name/name.ts";
 import { octetsKey, type OctetReader } from "./octets.ts";
 
+/** Up to this length, a loop is faster than a call of the encoder. */
+const shortTextLength = 64;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const ascii = { space: 0x20, quote: 0x22, backslash: 0x5c, tilde: 0x7e };
@@ -46,6 +48,8 @@ export function joinTokens(tokens: readonly TextToken[]): string {
 
 /** Decodes the escapes of a token. Non-ASCII characters are encoded as UTF-8. */
 export function octetsFromText(text: string): Uint8Array {
+  // A list of numbers takes about 25 bytes of garbage per character, which matters for large TXT records.
+  if (text.length > shortTextLength && !text.includes("\\")) return encoder.encode(text);
   const octets: number[] = [];
   for (let at = 0; at < text.length;) {
     if (text[at] === "\\") {
