@@ -40,9 +40,9 @@ function reading() {
     if (name === "throw") throw new Error("malformed");
     return name === "stop" ? "stop" : undefined;
   });
-  const send = (name: string, length = 0): unknown => {
+  const send = (name: string, length = 0, type: "ADDED" | "MODIFIED" | "DELETED" = "ADDED"): unknown => {
     const sent = readingOf({ metadata: { name }, data: "x".repeat(length) });
-    const verdict = source.push({ type: "ADDED", reading: sent });
+    const verdict = source.push({ type, reading: sent });
     // A watch reuses its buffer.
     sent.octets.fill(0);
     return verdict;
@@ -127,4 +127,20 @@ test("a reader that stops gets no error from the rest of the stream", async () =
   parses[0]!.resolve("decoded");
   await done;
   assert.deepEqual(seen, ["stop decoded"]);
+});
+
+test("a large update replaces a waiting update of that object, but not the one being decoded or other events", async () => {
+  const { seen, parses, send } = reading();
+  for (const name of ["a", "a", "b", "a"]) send(name, large, "MODIFIED");
+  send("b", large, "DELETED");
+  send("c", large, "ADDED");
+  send("c", large, "MODIFIED");
+  for (const parse of parses) {
+    parse.resolve("decoded");
+    await turn();
+  }
+  assert.deepEqual(
+    seen,
+    ["a", "b", "a", "b", "c", "c"].map((name) => `${name} decoded`),
+  );
 });
