@@ -20,16 +20,17 @@ export class GarbageCollector {
 
   /** Runs a full collection in this thread if enough memory has been released since the last one. */
   collectIfDue(): void {
-    if (this.#releasedBytes >= this.#releasedBytesMax) this.#run();
+    if (this.#releasedBytes >= this.#releasedBytesMax) this.collectOnce();
   }
 
   /** Frees all garbage before it returns. A collection frees buffers in the background, and the next one waits for that. */
   collect(): void {
-    this.#run();
-    this.#run();
+    this.collectOnce();
+    this.collectOnce();
   }
 
-  #run(): void {
+  /** Runs a full collection in this thread. */
+  collectOnce(): void {
     this.#releasedBytes = 0;
     if (this.#collect === undefined) {
       setFlagsFromString("--expose-gc");

@@ -32,7 +32,7 @@ export class MajorCollections {
   /** Takes Node's performance entries of type `gc`, oldest first. */
   record(entries: readonly PerformanceEntry[]): void {
     for (const entry of entries) {
-      const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail;
+      const kind = collectionKindOf(entry);
       if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) this.#start();
       else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) this.#end?.();
     }
@@ -51,4 +51,9 @@ export class MajorCollections {
       const cancelTimeout = this.#clock.after(timeoutMs, this.#end);
     });
   }
+}
+
+/** One of the `NODE_PERFORMANCE_GC_` constants, for an entry of type `gc`. */
+export function collectionKindOf(entry: PerformanceEntry): number {
+  return (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail.kind;
 }

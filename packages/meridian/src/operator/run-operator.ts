@@ -30,6 +30,7 @@ import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
 import { defaultCrds } from "./default-crds.ts";
+import { collectNearMemoryLimit } from "./forced-collections.ts";
 import { fitHeapToContainer, withGarbageCollections, type HeapTuning } from "./heap-tuning.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
@@ -47,6 +48,7 @@ export async function runOperator(
   closing: ClosingStack,
 ): Promise<number> {
   const heap = fitHeapToContainer();
+  if (process.constrainedMemory() > 0) collectNearMemoryLimit();
   const settings = await read(terminal, options);
   if (settings.config === undefined) {
     const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "error" });

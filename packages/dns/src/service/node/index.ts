@@ -11,3 +11,4 @@ export type { Datapath, DatapathOptions } from "./open-datapath.ts";
 export { tsigKeyText, tsigSecretBytes } from "./tsig-key-text.ts";
 export type { TsigKeyAlgorithm } from "./tsig-key-text.ts";
 export { watchedFile } from "./watched-file.ts";
+export { processMemory, type ProcessMemory } from "./process-memory.ts";

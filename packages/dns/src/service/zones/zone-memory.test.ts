@@ -6,7 +6,7 @@ const mebibyte = 2 ** 20;
 
 /** A process with one worker by default, under 256 MiB. Sizes are in MiB. */
 function limitsOf({ live = 0, garbage = 0, served = 0, workers = 1 }, primaryZones = {}): ZoneLimits {
-  const collector = { release() {}, collectIfDue() {}, collect: () => void (garbage = 0) };
+  const collector = { release() {}, collectIfDue() {}, collectOnce() {}, collect: () => void (garbage = 0) };
   const memory = { limitBytes: 256 * mebibyte, neededBytes: () => (live + garbage) * mebibyte, collector };
   const settings = { workers, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones };
   return zoneLimits({ clock: { after: () => () => {} }, memory }, settings, () => served * mebibyte);
