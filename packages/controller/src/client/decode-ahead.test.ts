@@ -129,9 +129,9 @@ test("a reader that stops gets no error from the rest of the stream", async () =
   assert.deepEqual(seen, ["stop decoded"]);
 });
 
-test("a large update replaces a waiting update of that object, but not the one being decoded or other events", async () => {
+test("consecutive waiting updates of one object are merged, and no event overtakes another", async () => {
   const { seen, parses, send } = reading();
-  for (const name of ["a", "a", "b", "a"]) send(name, large, "MODIFIED");
+  for (const name of ["a", "a", "a", "a", "b", "a", "b"]) send(name, large, "MODIFIED");
   send("b", large, "DELETED");
   send("c", large, "ADDED");
   send("c", large, "MODIFIED");
@@ -141,6 +141,6 @@ test("a large update replaces a waiting update of that object, but not the one b
   }
   assert.deepEqual(
     seen,
-    ["a", "b", "a", "b", "c", "c"].map((name) => `${name} decoded`),
+    ["a", "a", "b", "a", "b", "b", "c", "c"].map((name) => `${name} decoded`),
   );
 });

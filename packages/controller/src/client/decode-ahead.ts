@@ -60,10 +60,8 @@ export function decodeAhead(
     };
     const take = (event: RawWatchEvent): "stop" | void => {
       if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
-      const isLarge = bytesOf(event) > largeObjectBytes;
-      const outdatedAt = isLarge ? waiting.findLastIndex((each) => isReplacedBy(each, event)) : -1;
-      // The first is being decoded. Dropping it could keep an object that changes constantly from ever being passed on.
-      if (outdatedAt > 0) waitingBytes -= bytesOf(waiting.splice(outdatedAt, 1)[0]!);
+      // Only the last can be replaced: otherwise later versions would overtake it. The first is being decoded.
+      if (waiting.length > 1 && isReplacedBy(waiting.at(-1)!, event)) waitingBytes -= bytesOf(waiting.pop()!);
       waiting.push("reading" in event ? { ...event, reading: copyOf(event.reading) } : event);
       waitingBytes += bytesOf(event);
       while (waitingBytes > waitingBytesMax && waiting.length > 0) passOnFirst();
@@ -83,7 +81,6 @@ export function decodeAhead(
   return { read, close };
 }
 
-/** A relist skips the intermediate versions of an object too. */
 function isReplacedBy(earlier: RawWatchEvent, later: RawWatchEvent): boolean {
   return (
     earlier.type === "MODIFIED" && later.type === "MODIFIED" && earlier.reading.key === later.reading.key

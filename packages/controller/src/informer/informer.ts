@@ -95,7 +95,7 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   readonly secondConnection?: boolean;
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
-   * before a handler gets those. Later events wait meanwhile, and a large update replaces a waiting one of the same object.
+   * before a handler gets those. Later events wait meanwhile, and consecutive updates of one object are merged.
    * Use it if a filter, index or handler decodes every object. A transform then gets a frozen object. Default false.
    */
   readonly decodeAhead?: boolean;
