@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import { constants, PerformanceObserver, type PerformanceEntry } from "node:perf_hooks";
 import { processMemory } from "@meridian/dns/service/node";
 import { collectionKindOf } from "./major-collections.ts";
@@ -11,7 +12,7 @@ const checkIntervalMs = 5;
 
 /** Decides when to force a full garbage collection. V8 does not know how close the container is to its limit. */
 export class ForcedCollections {
-  /** The most since the last forced collection. */
+  /** The most spare memory since the last forced collection. */
   #spareBytesMax = -Infinity;
 
   /** If it returns true, the caller must collect. */
@@ -28,6 +29,7 @@ export class ForcedCollections {
  */
 export function collectNearMemoryLimit(): void {
   const { limitBytes, neededBytes, collector } = processMemory();
+  if (limitBytes >= totalmem()) return;
   const collections = new ForcedCollections();
   let checkedAtMs = -Infinity;
   let polling: NodeJS.Timeout | undefined;

@@ -48,7 +48,7 @@ export async function runOperator(
   closing: ClosingStack,
 ): Promise<number> {
   const heap = fitHeapToContainer();
-  if (process.constrainedMemory() > 0) collectNearMemoryLimit();
+  collectNearMemoryLimit();
   const settings = await read(terminal, options);
   if (settings.config === undefined) {
     const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "error" });
