@@ -155,7 +155,8 @@ export interface HttpServerOptions {
   /**
    * Whether the process has memory to spare. Called after connections and requests have allocated about 1 MiB, so it
    * can also collect their garbage. If it returns false, half of the connections are closed: first those that hold the
-   * most, then the least recently active. None is closed if all together take under 3 MiB. Default: no check.
+   * most, then the least recently active. None is closed if all together take under 3 MiB, unless others
+   * are still closing. Default: no check.
    */
   readonly hasMemory?: (() => boolean) | undefined;
   /** Timeout for receiving a complete request. Default 120,000. */

@@ -6,6 +6,6 @@ const freedBytesMin = 1024;
  * collects them, which is more than a small container has to spare. Node.js 20 cannot do this, and collects them instead.
  */
 export function freeBytes(bytes: Uint8Array | undefined): void {
-  if (bytes === undefined || bytes.length < freedBytesMin) return;
+  if (bytes === undefined || bytes.length < freedBytesMin || bytes.length !== bytes.buffer.byteLength) return;
   (bytes.buffer as { transfer?(length: number): unknown }).transfer?.(0);
 }

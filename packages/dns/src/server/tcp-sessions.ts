@@ -30,7 +30,7 @@ export interface TcpLimits {
   /**
    * The connection limit across all endpoints. At the limit, a new connection evicts the longest idle one. Default
    * 1,000. Their pending queries and unsent answers may take 8 KiB times this limit, and at least 8 MiB. Above that, the
-   * connection that holds the most is evicted.
+   * connection that holds the most is evicted. Up to 1,000, `tls.memoryBytes` can lower the limit for TLS.
    */
   readonly connectionsMax?: number;
   /** The connection limit for each IPv4 address or IPv6 /64. Trusted proxies are exempt. Default 100. */

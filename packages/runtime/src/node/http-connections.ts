@@ -124,6 +124,7 @@ export class HttpConnections {
     this.#uncheckedBytes = 0;
     if (this.#limits.hasMemory?.() !== false) return;
     const open = [...this.#connections.values()].filter(({ socket }) => !socket.destroyed);
+    if (open.length === 0) return;
     // A closed connection keeps its memory until its "close" event.
     const isSettled = open.length === this.#connections.size;
     if (isSettled && open.length * connectionBytes + this.#bufferedBytes < lightLoadBytes) return;

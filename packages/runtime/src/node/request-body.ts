@@ -39,7 +39,10 @@ export function readRequestBody(
     request.on("data", (chunk: Buffer) => {
       sizeBytes += chunk.length;
       // A discarded chunk is not held, but takes memory until it is collected.
-      if (sizeBytes > bodyBytesMax) for (const sign of [1, -1]) onAllocated(sign * chunk.length);
+      if (sizeBytes > bodyBytesMax) {
+        onAllocated(chunk.length);
+        onAllocated(-chunk.length);
+      }
       if (sizeBytes <= bodyBytesMax) {
         if (sizeBytes > buffer.length) {
           const capacity = Math.max(

@@ -8,7 +8,7 @@ export interface ProcessMemory {
   readonly limitBytes: number;
   /** The memory that the kernel cannot reclaim, and room for a garbage collection. */
   readonly neededBytes: () => number;
-  readonly collector: Pick<GarbageCollector, keyof GarbageCollector>;
+  readonly collector: Pick<GarbageCollector, "release" | "collect" | "collectOnce" | "collectIfDue">;
 }
 
 /** A collection copies live objects, and large arrays grow in steps. */

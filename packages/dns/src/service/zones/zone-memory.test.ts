@@ -103,3 +103,21 @@ test("DNS over HTTPS is short of memory near the limit, unless that is due to ga
   assert.equal(limitsOf({ live: 230, garbage: 20 }).forTls().hasMemory(), true);
   assert.equal(limitsOf({ live: 240 }).forTls().hasMemory(), false);
 });
+
+test("after a failed check, TLS clients may use 4 MiB without another collection, but no more", () => {
+  const state = { live: 240, collections: 0 };
+  const collector = {
+    release() {},
+    collectIfDue() {},
+    collectOnce() {},
+    collect: () => void state.collections++,
+  };
+  const memory = { limitBytes: 256 * mebibyte, neededBytes: () => state.live * mebibyte, collector };
+  const settings = { workers: 1, listen: [], primaryZones: {} };
+  const { hasMemory } = zoneLimits({ clock: { after: () => () => {} }, memory }, settings, () => 0).forTls();
+  const results = [240, 243, 245, 247, 241].map((live) => {
+    state.live = live;
+    return hasMemory();
+  });
+  assert.deepEqual([results, state.collections], [[false, true, false, false, true], 3]);
+});

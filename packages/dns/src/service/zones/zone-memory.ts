@@ -20,7 +20,9 @@ const smallLoadBytes = mebibyte / 2;
 const discardedBytesMin = 4 * mebibyte;
 
 /** For the kernel's memory of sockets, and for what TLS and HTTPS clients allocate between two checks. */
-const tlsReserveBytes = 16 * mebibyte;
+const tlsReserveBytes = 20 * mebibyte;
+/** Clients may use this much of the reserve, so that a server whose zones fill the memory does not collect constantly. */
+const tlsGrowthBytes = 4 * mebibyte;
 
 /** The memory limits of a server's zones. */
 export interface ZoneLimits {
@@ -45,7 +47,7 @@ export interface ZoneLimits {
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
   /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
   workerProblem(): string | undefined;
-  /** The memory of DNS over TLS or over HTTPS. They share what the zones loaded so far leave, if `serverCount` is 2. */
+  /** What the zones loaded so far leave for DNS over TLS or HTTPS. With both, `serverCount` is 2, and each gets half. */
   forTls(serverCount?: number): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
   /** Call this with the size of zones that were read and then discarded. */
   discard(bytes: number): void;
@@ -140,10 +142,21 @@ export function zoneLimits(
     workerProblem: () => problemWith(workerStartBytesMin),
     forTls: (serverCount = 1) => ({
       memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes) / serverCount,
-      hasMemory: () => hasRoom(memory, tlsReserveBytes),
+      hasMemory: tlsMemoryCheck(memory),
     }),
     discard(bytes) {
       if (bytes >= discardedBytesMin) clock.after(0, () => collector.collect());
     },
+  };
+}
+
+function tlsMemoryCheck(memory: ProcessMemory): () => boolean {
+  /** The lowest use that a garbage collection has failed to reduce enough. */
+  let liveBytes: number | undefined;
+  return () => {
+    if (liveBytes !== undefined && memory.neededBytes() < liveBytes + tlsGrowthBytes) return true;
+    if (hasRoom(memory, tlsReserveBytes)) return true;
+    liveBytes = Math.min(liveBytes ?? Infinity, memory.neededBytes());
+    return false;
   };
 }
