@@ -5,7 +5,8 @@ import { toFrame } from "../message/frame-reader.ts";
 import { ProxySources } from "./proxy-sources.ts";
 import { TcpSessions, type TcpSessionsOptions } from "./tcp-sessions.ts";
 
-const needsTransfer = { skip: !("transfer" in ArrayBuffer.prototype) && "needs Node.js 21 or later" };
+/** The length of a buffer after `freeBytes`. Node.js 20 leaves it to the garbage collector. */
+const freed = (length: number): number => ("transfer" in ArrayBuffer.prototype ? 0 : length);
 const message = new Uint8Array(10_000).fill(7);
 
 /** Opens a connection whose client does not read, and sends it `message` in two parts. */
@@ -34,24 +35,20 @@ function sendInParts(options: Pick<TcpSessionsOptions, "answer" | "requests">) {
 }
 
 for (const event of ["onDrain", "onClose"] as const) {
-  test(
-    `a query's buffer is freed when it is answered, and a queued answer's by ${event}`,
-    needsTransfer,
-    () => {
-      const inputs: Uint8Array[] = [];
-      const { sink, queued } = sendInParts({
-        answer(input) {
-          inputs.push(input);
-          return 2_000;
-        },
-        requests: () => undefined,
-      });
-      const lengths = () => [...inputs, ...queued].map(({ buffer }) => buffer.byteLength);
-      assert.deepEqual(lengths(), [0, 2_002]);
-      sink[event]();
-      assert.deepEqual(lengths(), [0, 0]);
-    },
-  );
+  test(`a query's buffer is freed when it is answered, and a queued answer's by ${event}`, () => {
+    const inputs: Uint8Array[] = [];
+    const { sink, queued } = sendInParts({
+      answer(input) {
+        inputs.push(input);
+        return 2_000;
+      },
+      requests: () => undefined,
+    });
+    const lengths = () => [...inputs, ...queued].map(({ buffer }) => buffer.byteLength);
+    assert.deepEqual(lengths(), [freed(10_000), 2_002]);
+    sink[event]();
+    assert.deepEqual(lengths(), [freed(10_000), freed(2_002)]);
+  });
 }
 
 test("a handler can keep the message of a deferred request", async () => {
