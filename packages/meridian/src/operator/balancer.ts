@@ -313,7 +313,7 @@ function startUpProgress({ copies }: Operator): string {
   return waiting.length === 0 ? "starting" : `waiting for the API server to list ${waiting.join(", ")}`;
 }
 
-/** A flood of refused requests leaves garbage of about 2,000 times their size. The operator needs none over 4 KiB. */
+/** Under a flood, copies of refused requests pile up until a garbage collection. No query to the operator needs over 4 KiB. */
 function queryBytesMax(memoryBytes: number): number {
   return memoryBytes < 256 * 2 ** 20 ? 4 * 1024 : 16 * 1024;
 }

@@ -102,9 +102,11 @@ export class HttpConnections {
     return (bytes) => {
       if (connection === undefined || connection.socket.destroyed) return;
       this.#addBytes(connection, bytes);
-      // An upload is progress too.
-      if (bytes > 0) this.touch(client);
-      if (bytes > 0) this.checkMemory(bytes);
+      if (bytes > 0) {
+        // An upload is progress too.
+        this.touch(client);
+        this.checkMemory(bytes);
+      }
       if (this.#bufferedBytes <= this.#limits.bufferedBytesMax) return;
       let largest = connection;
       for (const each of this.#connections.values())
