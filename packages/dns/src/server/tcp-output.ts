@@ -7,6 +7,8 @@ const messageOctetsMax = 65_535;
 const batchOctetsMax = 32 * 1024;
 /** Offset of the batch, after the scratch space for the current response. */
 const batchAt = messageOctetsMax + 1;
+/** A batch up to this size is sent from a reused buffer, because allocating one costs more than answering a query. */
+const smallBatchBytes = 4 * 1024;
 
 /**
  * Batches the responses to one read of one connection. Each read is processed synchronously, so all connections of a
@@ -16,6 +18,7 @@ export class TcpOutput {
   readonly #octets: Uint8Array = new Uint8Array(batchAt + batchOctetsMax + 2 + messageOctetsMax);
   readonly #answer: Uint8Array = this.#octets.subarray(0, messageOctetsMax);
   #end: number = batchAt;
+  #smallBatch: Uint8Array | undefined;
 
   get length(): number {
     return this.#end - batchAt;
@@ -39,14 +42,23 @@ export class TcpOutput {
     return answered;
   }
 
-  /** Sends a copy of the batch. Returns it if the connection has queued it, to be freed once it is sent. */
+  /**
+   * Sends a copy of the batch, so that a client that does not read holds little memory. Returns the copy's buffer if
+   * the connection has queued it, to be freed once it is sent.
+   */
   flush(connection: StreamConnection): Uint8Array | undefined {
-    if (this.#end === batchAt) return undefined;
-    const batch = this.#octets.slice(batchAt, this.#end);
-    this.#end = batchAt;
-    if (!connection.send(batch)) return batch;
-    freeBytes(batch);
-    return undefined;
+    const { length } = this;
+    if (length === 0) return undefined;
+    const isSmall = length <= smallBatchBytes;
+    const copy = isSmall ? (this.#smallBatch ??= new Uint8Array(smallBatchBytes)) : new Uint8Array(length);
+    copy.set(this.#octets.subarray(batchAt, this.#end));
+    this.clear();
+    if (connection.send(copy.subarray(0, length))) {
+      if (!isSmall) freeBytes(copy);
+      return undefined;
+    }
+    if (isSmall) this.#smallBatch = undefined;
+    return copy;
   }
 
   clear(): void {

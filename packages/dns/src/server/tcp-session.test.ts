@@ -40,14 +40,14 @@ for (const event of ["onDrain", "onClose"] as const) {
     const { sink, queued } = sendInParts({
       answer(input) {
         inputs.push(input);
-        return 2_000;
+        return 5_000;
       },
       requests: () => undefined,
     });
     const lengths = () => [...inputs, ...queued].map(({ buffer }) => buffer.byteLength);
-    assert.deepEqual(lengths(), [freed(10_000), 2_002]);
+    assert.deepEqual(lengths(), [freed(10_000), 5_002]);
     sink[event]();
-    assert.deepEqual(lengths(), [freed(10_000), freed(2_002)]);
+    assert.deepEqual(lengths(), [freed(10_000), freed(5_002)]);
   });
 }
 
