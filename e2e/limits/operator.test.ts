@@ -335,6 +335,21 @@ await describeLimits("the operator", () => {
     await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
   });
 
+  test("the operator stays up under 128 MiB through a backlog of updates to large DNSEndpoints", async () => {
+    await using cluster = await startLimitsCluster(image);
+    await createApplication(cluster);
+    await using operator = await cluster.startOperator({ memoryLimitBytes: 128 * 2 ** 20 });
+    await operator.untilAnswered(hostOf(application), ["192.0.2.1"]);
+    for (let at = 0; at < 12; at++)
+      await applyRecords(cluster, `large-${at}`, addressRecords(`large-${at}`, 11_000));
+    await operator.container.signal("SIGSTOP");
+    for (let round = 0; round < 5; round++)
+      await cluster.kubectl(`-n default annotate dnsendpoints --all --overwrite round=${round}`);
+    await applyRecords(cluster, "large-0", addressRecords("last", 1));
+    await operator.container.signal("SIGCONT");
+    await operator.untilAnswered("last-0.cloud.example.com", ["192.0.2.3"]);
+  });
+
   test("the operator starts beside refused DNSEndpoints that are many times larger when decoded", async () => {
     await using cluster = await startLimitsCluster(image);
     await createApplication(cluster);

@@ -30,6 +30,7 @@ export type { Endpoint } from "./endpoint.ts";
 export type { TlsClientOptions, TlsServerIdentity } from "./tls-options.ts";
 export type {
   AnswerDatagram,
+  Backpressure,
   DatagramClient,
   DeferDatagram,
   HttpClient,

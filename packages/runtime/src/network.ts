@@ -235,14 +235,26 @@ export interface HttpBody extends AsyncIterable<Uint8Array> {
   /**
    * Fast path for synchronous consumers: calls `take` with each chunk as it arrives, without an event loop turn per
    * chunk, and resolves at the end. Rejects with the errors that iteration would throw, or with what `take` throws.
+   * Calls `backpressure` after each chunk.
    */
-  drain?(take: (chunk: Uint8Array) => void): Promise<void>;
+  drain?(take: (chunk: Uint8Array) => void, backpressure?: Backpressure): Promise<void>;
 }
 
+/** If it returns a promise, the producer pauses until that resolves. The promise must not reject. */
+export type Backpressure = () => Promise<void> | undefined;
+
 /** Calls `take` with each chunk of a body. Uses `drain` if available, and iterates otherwise. */
-export async function readBody(body: HttpBody, take: (chunk: Uint8Array) => void): Promise<void> {
-  if (body.drain !== undefined) return body.drain(take);
-  for await (const chunk of body) take(chunk);
+export async function readBody(
+  body: HttpBody,
+  take: (chunk: Uint8Array) => void,
+  backpressure?: Backpressure,
+): Promise<void> {
+  if (body.drain !== undefined) return body.drain(take, backpressure);
+  for await (const chunk of body) {
+    take(chunk);
+    const ready = backpressure?.();
+    if (ready !== undefined) await ready;
+  }
 }
 
 /**

@@ -90,7 +90,7 @@ function releasing(body: HttpBody, release: () => void): HttpBody {
         release();
       }
     },
-    drain: (take) => readBody(body, take).finally(release),
+    drain: (take, backpressure) => readBody(body, take, backpressure).finally(release),
   };
 }
 

@@ -1,3 +1,4 @@
+import { freeBytes } from "@meridian/runtime/internal";
 import { ControllerError } from "../controller-error.ts";
 import type { JsonSpan } from "./object-reading.ts";
 
@@ -210,6 +211,7 @@ export class ContainerScanner implements ContainerSpan {
   #resize(length: number): void {
     const bytes = Buffer.allocUnsafeSlow(length);
     this.octets.copy(bytes, 0, 0, this.#filled);
+    freeBytes(this.octets);
     this.octets = bytes;
     this.#words = wordsOf(bytes);
   }

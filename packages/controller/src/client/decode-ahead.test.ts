@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import type { Backpressure } from "@meridian/runtime";
 import { decodeAhead } from "./decode-ahead.ts";
 import { readingOf } from "./object-reading.ts";
 import type { RawWatchEvent } from "./wire-format.ts";
@@ -18,12 +19,14 @@ function reading() {
   const stopping = new AbortController();
   const source = {
     push: (_event: RawWatchEvent): unknown => undefined,
+    backpressure: (() => undefined) as Backpressure,
     end: () => {},
     fail: (_error: Error) => {},
   };
   const watch = decodeAhead(
     {
-      read: (push) => new Promise((end, fail) => Object.assign(source, { push, end, fail })),
+      read: (push, _, backpressure) =>
+        new Promise((end, fail) => Object.assign(source, { push, backpressure, end, fail })),
       close: () => source.end(),
     },
     {
@@ -75,27 +78,40 @@ test("an object that cannot be parsed is passed on undecoded", async () => {
   assert.deepEqual(seen, ["a undecoded", "b decoded"]);
 });
 
-test("no more than 8 MiB wait, and no event gets the object of another", async () => {
-  const { seen, parses, send } = reading();
-  for (const name of ["a", "b", "c"]) send(name, 3 * 2 ** 20);
-  assert.deepEqual([seen, parses[0]!.signal?.aborted], [["a undecoded"], true]);
-  for (const [index, name] of ["a", "b", "c"].entries()) {
-    parses[index]!.resolve(`as ${name}`);
-    await turn();
-  }
-  assert.deepEqual(seen, ["a undecoded", "b as b", "c as c"]);
+test("the watch pauses while over 1 MiB waits", async () => {
+  const { seen, parses, source, send } = reading();
+  for (const name of ["a", "b", "c"]) send(name, large);
+  assert.equal(source.backpressure(), undefined);
+  send("d", large);
+  void source.backpressure()!.then(() => seen.push("resumed"));
+  await turn();
+  assert.deepEqual(seen, []);
+  parses[0]!.resolve("decoded");
+  await turn();
+  assert.deepEqual(seen, ["a decoded", "resumed"]);
 });
 
-test("nothing follows an event at which the reader stops or throws", async () => {
-  for (const name of ["stop", "throw"])
-    for (const isOverflow of [false, true]) {
-      const { seen, parses, done, send } = reading();
-      send(name, large);
-      assert.equal(send("later", isOverflow ? 8 * 2 ** 20 : 0), isOverflow ? "stop" : undefined);
-      parses[0]!.resolve("decoded");
-      await (name === "throw" ? assert.rejects(done, /malformed/) : done);
-      assert.deepEqual(seen, [`${name} ${isOverflow ? "undecoded" : "decoded"}`]);
-    }
+test("updates of one object do not pause the watch, but its deletion does", () => {
+  const { source, send } = reading();
+  for (let count = 0; count < 5; count++) {
+    send("a", 2 ** 20, "MODIFIED");
+    assert.equal(source.backpressure(), undefined);
+  }
+  send("a", 2 ** 20, "DELETED");
+  assert.ok(source.backpressure() instanceof Promise);
+});
+
+test("nothing follows an event at which the reader stops or throws, and a paused watch can end", async () => {
+  for (const name of ["stop", "throw"]) {
+    const { seen, parses, source, done, send } = reading();
+    send(name, large);
+    send("later", 2 ** 20);
+    const resumed = source.backpressure()!;
+    parses[0]!.resolve("decoded");
+    await (name === "throw" ? assert.rejects(done, /malformed/) : done);
+    await resumed;
+    assert.deepEqual(seen, [`${name} decoded`]);
+  }
 });
 
 test("the reader's error is reported even if the stream has failed before, so that the informer relists", async () => {

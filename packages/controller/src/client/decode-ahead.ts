@@ -1,11 +1,13 @@
+import type { Backpressure } from "@meridian/runtime";
+import { freeBytes } from "@meridian/runtime/internal";
 import { largeObjectBytes } from "../large-objects.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import type { SlicedJsonParser } from "./sliced-json.ts";
 import type { RawWatch } from "./watch-stream.ts";
 import type { RawWatchEvent } from "./wire-format.ts";
 
-/** Beyond this, the waiting events are passed on undecoded, because a watch has no backpressure. */
-const waitingBytesMax = 8 * 2 ** 20;
+/** Beyond this, the watch pauses. */
+const waitingBytesMax = 2 ** 20;
 
 /** Decodes the large objects of a JSON watch in slices before it passes them on. Later events wait, to keep the order. */
 export function decodeAhead(
@@ -15,26 +17,31 @@ export function decodeAhead(
 ): RawWatch {
   const waiting: RawWatchEvent[] = [];
   let waitingBytes = 0;
-  /** Cancels the parse of the first waiting event. */
-  let parsing: AbortController | undefined;
-  let isClosed = false;
+  let resume: (() => void) | undefined;
+  const closing = new AbortController();
   const close = (): void => {
-    isClosed = true;
     waiting.length = 0;
-    parsing?.abort();
+    closing.abort();
+    resume?.();
     watch.close();
   };
-  const read: RawWatch["read"] = async (onEvent, onSkipped) => {
+  // One object never fills the queue, so that its updates are merged instead of delaying the watch.
+  const isOneObject = (): boolean =>
+    waiting.length < 2 || (waiting.length === 2 && isReplacedBy(waiting[0]!, waiting[1]!));
+  const isFull = (): boolean => waitingBytes > waitingBytesMax && !isOneObject();
+  const release = (event: RawWatchEvent): void => {
+    waitingBytes -= bytesOf(event);
+    if ("reading" in event) freeBytes(event.reading.octets);
+  };
+  const read: RawWatch["read"] = async (onEvent, onSkipped, backpressure) => {
     let decoding: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     const fail = (error: unknown): void => {
       failure = { error };
       close();
     };
-    const passOnFirst = (decoded?: unknown): void => {
+    const passOnFirst = (decoded: unknown): void => {
       const event = waiting.shift()!;
-      waitingBytes -= bytesOf(event);
-      parsing?.abort();
       try {
         const withObject = "reading" in event ? { ...event, reading: { ...event.reading, decoded } } : event;
         if (onEvent(withObject) !== "stop") return;
@@ -43,37 +50,39 @@ export function decodeAhead(
         close();
       } catch (error) {
         fail(error);
+      } finally {
+        release(event);
       }
     };
     const decodeAll = async (): Promise<void> => {
       for (let [event] = waiting; event !== undefined; [event] = waiting) {
         let decoded: unknown;
         if ("reading" in event && bytesOf(event) > largeObjectBytes) {
-          parsing = new AbortController();
-          const options = { isFrozen: true, signal: parsing.signal };
+          const options = { isFrozen: true, signal: closing.signal };
           // The reader finds invalid JSON itself when it decodes the bytes.
           decoded = await parser.parse(event.reading.octets, options).catch(() => undefined);
         }
-        if (waiting[0] === event) passOnFirst(decoded);
+        if (!closing.signal.aborted) passOnFirst(decoded);
+        if (!isFull()) resume?.();
       }
       decoding = undefined;
     };
     const take = (event: RawWatchEvent): "stop" | void => {
       if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
       // Only the last can be replaced: otherwise later versions would overtake it. The first is being decoded.
-      if (waiting.length > 1 && isReplacedBy(waiting.at(-1)!, event)) waitingBytes -= bytesOf(waiting.pop()!);
+      if (waiting.length > 1 && isReplacedBy(waiting.at(-1)!, event)) release(waiting.pop()!);
       waiting.push("reading" in event ? { ...event, reading: copyOf(event.reading) } : event);
       waitingBytes += bytesOf(event);
-      while (waitingBytes > waitingBytesMax && waiting.length > 0) passOnFirst();
-      if (waiting.length > 0) decoding ??= decodeAll();
-      return isClosed ? "stop" : undefined;
+      decoding ??= decodeAll();
     };
+    const untilRoom: Backpressure = () =>
+      isFull() ? new Promise((resolve) => (resume = resolve)) : backpressure?.();
     const onAbort = (): void => {
       if (waiting.length > 0) fail(signal?.reason);
     };
     signal?.addEventListener("abort", onAbort);
     // The events that arrived before a stream error are still passed on. The reader's own error about one replaces it.
-    await watch.read(take, onSkipped).catch((error: unknown) => (failure ??= { error }));
+    await watch.read(take, onSkipped, untilRoom).catch((error: unknown) => (failure ??= { error }));
     await decoding;
     signal?.removeEventListener("abort", onAbort);
     if (failure !== undefined) throw failure.error;

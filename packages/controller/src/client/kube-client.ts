@@ -18,7 +18,7 @@ import { ApiError } from "./api-error.ts";
 import { clientTransport, type KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
-import { limitMaps } from "./map-limit.ts";
+import { withLimitedMaps } from "./map-limit.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf, type RequestSubject } from "./request-subject.ts";
@@ -139,7 +139,7 @@ export class KubeClient implements AsyncDisposable {
     const { compressed } = options;
     const format = options.wireFormat?.of(type);
     const exchange: Exchange = { method: "GET", target, subject, format, compressed };
-    const onRead = (item: ObjectReading): void => onItem(limitMaps(item, options.mapLimit));
+    const onRead = (item: ObjectReading): void => withLimitedMaps(item, options.mapLimit, onItem);
     return readRawList(
       { clock: this.#clock, transport: this.#transport, type, onItem: onRead },
       { exchange, signal: options.signal, deadlineMs: options.deadlineMs ?? this.#deadlineMs },

@@ -1,3 +1,4 @@
+import { freeBytes } from "@meridian/runtime/internal";
 import { isText, skipToKey, skipToValue, skipValue, unsure } from "./json-scan.ts";
 import type { ObjectReading } from "./object-reading.ts";
 
@@ -32,6 +33,18 @@ const pathLengthMax = 200;
 export function truncatedMapOf(object: object | undefined): string | undefined {
   const { truncatedMap } = (object ?? {}) as { readonly truncatedMap?: unknown };
   return typeof truncatedMap === "string" ? truncatedMap : undefined;
+}
+
+/** Calls `use` with the result of `limitMaps`, which is valid only until it returns. */
+export function withLimitedMaps<Result>(
+  reading: ObjectReading,
+  limit: MapLimit | undefined,
+  use: (limited: ObjectReading) => Result,
+): Result {
+  const limited = limitMaps(reading, limit);
+  const result = use(limited);
+  if (limited !== reading) freeBytes(limited.octets);
+  return result;
 }
 
 /**

@@ -1,11 +1,11 @@
 import type { ObjectLike } from "@meridian/kube";
-import { messageOf, readBody, type HttpBody } from "@meridian/runtime";
+import { messageOf, readBody, type Backpressure, type HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { DeadlineSignal } from "../deadline-signal.ts";
 import { ApiError, isApiError } from "./api-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
 import { decodeJsonStream, documentBytesMaxDefault, documentStart } from "./json-stream.ts";
-import { limitMaps, type MapLimit } from "./map-limit.ts";
+import { withLimitedMaps, type MapLimit } from "./map-limit.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type { WatchEvent, WatchStream } from "./requests.ts";
 import { WatchEventReader, parseWatchEvent } from "./watch-event-reader.ts";
@@ -25,10 +25,15 @@ export interface RawWatch {
   /**
    * Calls `onEvent` for each event as it arrives, and resolves when the stream ends or `onEvent` returns `stop`. Calls
    * `onSkipped` instead for an event of an unknown type or of another kind. Call this only once.
+   * `backpressure` pauses the watch, but events that have already been received can still follow.
    *
    * @throws the same errors as a `WatchStream`, and any error from `onEvent`
    */
-  read(onEvent: (event: RawWatchEvent) => "stop" | void, onSkipped?: () => void): Promise<void>;
+  read(
+    onEvent: (event: RawWatchEvent) => "stop" | void,
+    onSkipped?: () => void,
+    backpressure?: Backpressure,
+  ): Promise<void>;
   close(): void;
 }
 
@@ -59,7 +64,7 @@ export function openRawWatch(
   const end = endOf(source);
   return {
     close: end.close,
-    async read(onEvent, onSkipped = () => {}) {
+    async read(onEvent, onSkipped = () => {}, backpressure) {
       const take = (event: RawWatchEvent | undefined): "stop" | void => {
         if (event === undefined) return onSkipped();
         if (onEvent(event) !== "stop") return undefined;
@@ -68,10 +73,11 @@ export function openRawWatch(
         return "stop";
       };
       const reader = source.format?.watchReader(take) ?? jsonWatchReader(type, take);
+      const push = (chunk: Uint8Array): void => {
+        if (!end.closed) reader.push(chunk);
+      };
       try {
-        await readBody(source.body, (chunk) => {
-          if (!end.closed) reader.push(chunk);
-        });
+        await readBody(source.body, push, backpressure);
         if (!end.closed) reader.finish();
       } catch (error) {
         if (end.closed) return;
@@ -124,11 +130,14 @@ export function withMapLimit(watch: RawWatch, limit: MapLimit | undefined): RawW
   if (limit === undefined) return watch;
   return {
     close: () => watch.close(),
-    read: (onEvent, onSkipped) =>
+    read: (onEvent, onSkipped, backpressure) =>
       watch.read(
         (event) =>
-          onEvent("reading" in event ? { ...event, reading: limitMaps(event.reading, limit) } : event),
+          "reading" in event
+            ? withLimitedMaps(event.reading, limit, (reading) => onEvent({ ...event, reading }))
+            : onEvent(event),
         onSkipped,
+        backpressure,
       ),
   };
 }

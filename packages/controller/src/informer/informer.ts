@@ -96,6 +96,7 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
    * before a handler gets those. Later events wait meanwhile, and consecutive updates of one object are merged.
+   * The watch pauses while over 1 MiB waits.
    * Use it if a filter, index or handler decodes every object. A transform then gets a frozen object. Default false.
    */
   readonly decodeAhead?: boolean;

@@ -1,6 +1,8 @@
 import { metadataOf, type KubeObject, type ObjectLike } from "@meridian/kube";
+import { freeBytes } from "@meridian/runtime/internal";
 import { isWhiteSpace, memberOf, skipValue, unsure } from "../client/json-scan.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
+import { largeObjectBytes } from "../large-objects.ts";
 
 /**
  * A transform that removes `metadata.managedFields`, about a third of a typical object and needed only for server-side
@@ -21,6 +23,13 @@ const managedFieldsName: Uint8Array = bytesOf('managedFields"');
 /** Removes `metadata.managedFields` from encoded JSON. Each result is valid until the next call. */
 export class JsonManagedFieldsRemover {
   #bytes: Buffer = Buffer.alloc(0);
+
+  /** Call this once the last result has been copied, so that one large object does not leave a large buffer. */
+  release(): void {
+    if (this.#bytes.length <= largeObjectBytes) return;
+    freeBytes(this.#bytes);
+    this.#bytes = Buffer.alloc(0);
+  }
 
   /** Returns `undefined` if the JSON is unusual and the object must be decoded instead. */
   cut(reading: ObjectReading): ObjectReading | undefined {

@@ -88,6 +88,7 @@ export class RawCache<T extends ObjectLike> {
   /** Transforms an object and copies it into the arena. Pass the existing `key` string, if any, to share it. */
   keep(reading: ObjectReading, key: string = reading.key): RawObject<T> {
     const object = this.#keepTransformed(reading, key);
+    this.#remover.release();
     const { transformLarge } = this.#options;
     if (transformLarge === undefined || object.length <= transformLarge.aboveBytes) return object;
     const smaller = this.#keepResult(reading, key, () => {

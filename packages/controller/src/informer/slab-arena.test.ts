@@ -89,3 +89,16 @@ test("objects with the same name are distinguished by UID", () => {
   assert.ok(!put("u").hasUidOf(put("v")));
   assert.ok(!put("u").hasUidOf(put(undefined)));
 });
+
+test("the buffer of a large object is freed with its last reference", () => {
+  const arena = newArena();
+  const large = arena.put(readingOf(object("large", 200_000)));
+  const { encoded } = large;
+  arena.put(readingOf(object("small", 1)));
+  arena.hold(large);
+  arena.release(large);
+  assert.deepEqual(large.decode(), object("large", 200_000));
+  arena.release(large);
+  // Node.js 20 leaves it to the garbage collector.
+  assert.equal(encoded.length, "transfer" in ArrayBuffer.prototype ? 0 : large.length);
+});

@@ -1,3 +1,4 @@
+import { freeBytes } from "@meridian/runtime/internal";
 import type { ObjectReading } from "../client/object-reading.ts";
 import { RawObject, type CompleteObject, type Decoding, type Slab } from "./raw-object.ts";
 
@@ -74,6 +75,8 @@ export class SlabArena<T> {
     slab.filled = 0;
     if (slab.bytes.length === slabBytesMax && this.#spare.length < sparesMax) this.#spare.push(slab.bytes);
     else this.#bytes -= slab.bytes.length;
+    // Such a slab held one object, which has been released. A caller may still be reading an object that has moved.
+    if (slab.bytes.length > slabBytesMax) freeBytes(slab.bytes);
   }
 
   #add(object: RawObject<unknown>, slab: Slab): void {

@@ -1,4 +1,4 @@
-import type { Steps } from "@meridian/runtime/internal";
+import { freeBytes, type Steps } from "@meridian/runtime/internal";
 import { parseInSteps } from "../client/sliced-json.ts";
 import { largeObjectBytes } from "../large-objects.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -49,4 +49,5 @@ function* memoize(object: RawObject<unknown>, json: Buffer): Steps {
   } catch {
     // `RawObject.decode` reports invalid JSON.
   }
+  freeBytes(json);
 }

@@ -1,5 +1,5 @@
 import { deferred, type AnswerDatagram, type DatagramClient, type StreamConnection } from "@meridian/runtime";
-import { freeBytes } from "./free-bytes.ts";
+import { freeBytes } from "@meridian/runtime/internal";
 
 /** The maximum size of a DNS message over TCP (RFC 1035 §4.2.2). */
 const messageOctetsMax = 65_535;

@@ -7,10 +7,10 @@ import {
   type StreamConnection,
   type StreamSink,
 } from "@meridian/runtime";
+import { freeBytes } from "@meridian/runtime/internal";
 import { toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";
-import { freeBytes } from "./free-bytes.ts";
 import { ProxyHeader, proxyHeaderOctetsMax } from "./proxy-header.ts";
 import type { TcpOutput } from "./tcp-output.ts";
 import type { TcpSlices } from "./tcp-slices.ts";

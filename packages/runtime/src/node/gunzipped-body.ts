@@ -4,6 +4,7 @@ import { createGunzip, type Gunzip } from "node:zlib";
 import type { HttpBody, HttpClientResponse } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
+import { pauseUntil } from "./http-transport.ts";
 
 /** Size of decompressed chunks. Large chunks have less overhead and give a decoder several objects at a time. */
 const chunkBytes = 128 * 1024;
@@ -30,7 +31,7 @@ function gunzippedBody(body: HttpBody, attempt: string): HttpBody {
       }
       await feeding;
     },
-    async drain(take) {
+    async drain(take, backpressure) {
       const gunzip = createGunzip({ chunkSize: chunkBytes });
       const feeding = feed(body, gunzip);
       let consumerError: { readonly reason: unknown } | undefined;
@@ -38,6 +39,7 @@ function gunzippedBody(body: HttpBody, attempt: string): HttpBody {
         if (consumerError !== undefined) return;
         try {
           take(plainBytes(chunk));
+          pauseUntil(gunzip, backpressure?.());
         } catch (reason) {
           consumerError = { reason };
           gunzip.destroy();

@@ -8,7 +8,13 @@ import type { HttpClientOptions, HttpClientRequest, HttpClientResponse } from ".
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
+import {
+  type DrainOptions,
+  type HttpTransport,
+  isSafeMethod,
+  responseHeaders,
+  pauseUntil,
+} from "./http-transport.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;
@@ -67,7 +73,7 @@ export class Http1Connections implements HttpTransport {
         headers: responseHeaders(incoming.headers),
         body: {
           [Symbol.asyncIterator]: () => this.#read(incoming, signal),
-          drain: (take) => this.#drain(incoming, take, signal),
+          drain: (take, backpressure) => this.#drain(incoming, take, { signal, backpressure }),
         },
       };
     } catch (error) {
@@ -111,7 +117,7 @@ export class Http1Connections implements HttpTransport {
   async #drain(
     incoming: IncomingMessage,
     take: (chunk: Uint8Array) => void,
-    signal: AbortSignal | undefined,
+    { signal, backpressure }: DrainOptions,
   ): Promise<void> {
     let consumerError: { readonly reason: unknown } | undefined;
     try {
@@ -125,6 +131,7 @@ export class Http1Connections implements HttpTransport {
           if (consumerError !== undefined || signal?.aborted === true) return;
           try {
             take(plainBytes(chunk));
+            pauseUntil(incoming, backpressure?.());
           } catch (reason) {
             consumerError = { reason };
             incoming.destroy();

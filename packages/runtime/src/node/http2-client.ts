@@ -11,7 +11,13 @@ import type { HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
 import { plainBytes } from "./bytes.ts";
-import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
+import {
+  type DrainOptions,
+  type HttpTransport,
+  isSafeMethod,
+  responseHeaders,
+  pauseUntil,
+} from "./http-transport.ts";
 import { watchSession, type PingTimes } from "./session-ping.ts";
 
 /** Flow control windows, per stream and per connection. */
@@ -107,7 +113,7 @@ export class Http2Connection implements HttpTransport {
       headers: responseHeaders(headers),
       body: {
         [Symbol.asyncIterator]: () => this.#read(stream, signal),
-        drain: (take) => this.#drain(stream, take, signal),
+        drain: (take, backpressure) => this.#drain(stream, take, { signal, backpressure }),
       },
     };
   }
@@ -207,7 +213,7 @@ export class Http2Connection implements HttpTransport {
   async #drain(
     stream: ClientHttp2Stream,
     take: (chunk: Uint8Array) => void,
-    signal: AbortSignal | undefined,
+    { signal, backpressure }: DrainOptions,
   ): Promise<void> {
     let failure: unknown;
     let consumerError: { readonly reason: unknown } | undefined;
@@ -228,12 +234,13 @@ export class Http2Connection implements HttpTransport {
         const startMs = performance.now();
         try {
           take(plainBytes(chunk));
+          pauseUntil(stream, backpressure?.());
         } catch (reason) {
           consumerError = { reason };
           return cancel(stream);
         }
         busyMs += performance.now() - startMs;
-        if (busyMs < busyMsMax) return;
+        if (busyMs < busyMsMax || stream.isPaused()) return;
         busyMs = 0;
         stream.pause();
         setImmediate(() => stream.resume());

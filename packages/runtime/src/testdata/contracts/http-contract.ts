@@ -195,6 +195,28 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       );
     });
 
+    it("delivers no chunk while the reader's backpressure lasts, and loses none", () => {
+      const sent = pattern(300_000);
+      return withServer(
+        async () => ({ status: 200, headers: {}, body: sent }),
+        async ({ client, nodes }) => {
+          const { body } = await client.request({ method: "GET", target: "/" });
+          const chunks: Uint8Array[] = [];
+          let isPaused = false;
+          const take = (chunk: Uint8Array): void => {
+            assert.equal(isPaused, false);
+            chunks.push(chunk.slice());
+          };
+          await readBody(body, take, async () => {
+            isPaused = true;
+            await nodes.client.clock.sleep(2);
+            isPaused = false;
+          });
+          assert.ok(Buffer.concat(chunks).equals(sent));
+        },
+      );
+    });
+
     it("applies backpressure to a streamed body", () => {
       const total = 256;
       let sent = 0;
