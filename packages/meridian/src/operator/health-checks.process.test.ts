@@ -275,7 +275,11 @@ test("a gRPC probe passes only for SERVING", async () => {
     response.addTrailers({
       "grpc-status": request.url === "/grpc.health.v1.Health/Check" && status ? "0" : "5",
     });
-    response.end(Buffer.of(0, 0, 0, 0, 2, 8, status ?? 1));
+    if (message !== "shop.Cart") return void response.end(Buffer.of(0, 0, 0, 0, 2, 8, status ?? 1));
+    // One frame for each byte.
+    for (const byte of [0, 0, 0, 0, 2, 8, 1])
+      await new Promise((resolve) => response.write(Buffer.of(byte), resolve));
+    response.end();
   };
   const server = createHttp2Server((request, response) => void respond(request, response));
   const check = { protocol: "grpc", port: (await listen(server.on("sessionError", () => {}))).port };
