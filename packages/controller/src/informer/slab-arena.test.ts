@@ -69,6 +69,23 @@ test("memory stays close to the encoded size under constant churn", () => {
   assert.ok(arena.bytes <= 2 ** 21, `${arena.bytes} for nothing`);
 });
 
+test("small objects between versions of a large one do not keep its memory", () => {
+  for (const size of [4_000, 8_000, 60_000, 130_950, 500_000]) {
+    const arena = newArena();
+    const large = readingOf(object("large", size));
+    let latest = arena.put(large);
+    let liveBytes = latest.length;
+    for (let round = 0; round < 100; round++) {
+      liveBytes += arena.put(readingOf(object(`kept-${round}`, 1))).length;
+      if (round % 2 === 0) arena.release(arena.put(readingOf(object("deleted", 1))));
+      const previous = latest;
+      latest = arena.put(large);
+      arena.release(previous);
+    }
+    assert.ok(arena.bytes < liveBytes + 2 ** 19, `${arena.bytes} for ${liveBytes}`);
+  }
+});
+
 test("an object is decoded once, shared and frozen", () => {
   const arena = newArena();
   const raw = arena.put(readingOf(object("a", 1)));

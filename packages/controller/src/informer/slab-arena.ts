@@ -4,15 +4,17 @@ import { RawObject, type CompleteObject, type Decoding, type Slab } from "./raw-
 
 const firstSlabBytes = 8 * 1024;
 const slabBytesMax = 256 * 1024;
+/** A larger object gets its own slab, because it could leave much of a shared one unused. */
+const packedBytesMax = slabBytesMax / 16;
 const sparesMax = 4;
 
-/** A full slab is compacted when its live fraction falls below this. */
+/** A full slab is compacted when its live objects take less than this share of it. */
 const liveShareMin = 0.75;
 
 /**
  * Packs encoded objects into slabs, so that each costs little more than its encoded size. Releasing objects leaves
- * holes. A slab with too many is compacted by moving its live objects out, which copies at most three bytes per byte
- * stored. Emptied slabs are reused, so churn allocates no new memory.
+ * holes. A slab with too many is compacted by moving its live objects out, which copies at most four bytes per byte
+ * stored. Emptied slabs are reused, so churn of small objects allocates no new memory.
  */
 export class SlabArena<T> {
   readonly #decoding: Decoding;
@@ -37,12 +39,12 @@ export class SlabArena<T> {
   /** Copies an object into the arena. The caller owns its one reference. */
   put(reading: ObjectReading, key: string = reading.key): RawObject<T> {
     const length = reading.end - reading.start;
-    const slab = this.#slabFor(length);
+    this.#live += length;
+    const slab = length > packedBytesMax ? this.#allocate(length) : this.#slabFor(length);
     const at = slab.filled;
     reading.octets.copy(slab.bytes, at, reading.start, reading.end);
     const object = new RawObject<T>(reading, { key, slab, at });
     object.holders = 1;
-    this.#live += length;
     this.#add(object, slab);
     return object;
   }
@@ -58,7 +60,10 @@ export class SlabArena<T> {
     object.slab = noSlab;
     slab.live -= object.length;
     this.#live -= object.length;
-    if (slab !== this.#open && slab.live < slab.filled * liveShareMin) this.#compact(slab);
+    if (object.length > packedBytesMax) {
+      this.#bytes -= object.length;
+      freeBytes(slab.bytes);
+    } else if (slab !== this.#open && isSparse(slab)) this.#compact(slab);
   }
 
   #compact(slab: Slab): void {
@@ -75,8 +80,6 @@ export class SlabArena<T> {
     slab.filled = 0;
     if (slab.bytes.length === slabBytesMax && this.#spare.length < sparesMax) this.#spare.push(slab.bytes);
     else this.#bytes -= slab.bytes.length;
-    // Such a slab held one object, which has been released. A caller may still be reading an object that has moved.
-    if (slab.bytes.length > slabBytesMax) freeBytes(slab.bytes);
   }
 
   #add(object: RawObject<unknown>, slab: Slab): void {
@@ -95,14 +98,20 @@ export class SlabArena<T> {
   #slabFor(length: number): Slab {
     if (this.#open.filled + length <= this.#open.bytes.length) return this.#open;
     const full = this.#open;
-    const bytes = Math.max(length, this.#usualSlabBytes());
+    const bytes = this.#usualSlabBytes();
     const spare = bytes === slabBytesMax ? this.#spare.pop() : undefined;
-    if (spare === undefined) this.#bytes += bytes;
-    this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#decoding);
-    if (full.live < full.filled * liveShareMin || full.filled === 0) this.#compact(full);
+    this.#open = spare === undefined ? this.#allocate(bytes) : newSlab(spare, this.#decoding);
+    if (isSparse(full)) this.#compact(full);
     return this.#slabFor(length);
   }
+
+  #allocate(bytes: number): Slab {
+    this.#bytes += bytes;
+    return newSlab(Buffer.allocUnsafeSlow(bytes), this.#decoding);
+  }
 }
+
+const isSparse = (slab: Slab): boolean => slab.live < slab.bytes.length * liveShareMin;
 
 const newSlab = (bytes: Buffer, decoding: Decoding): Slab => ({
   bytes,
