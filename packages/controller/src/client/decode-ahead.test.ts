@@ -8,7 +8,7 @@ import type { RawWatchEvent } from "./wire-format.ts";
 
 const large = 300_000;
 
-/** A watch and a parser that the test drives. The reader stops at "stop" and throws at "throw". */
+/** A watch and a parser that the test drives. The reader stops at "stop", closes the watch at "close" and throws at "throw". */
 function reading() {
   const seen: string[] = [];
   const parses: {
@@ -40,6 +40,7 @@ function reading() {
     const { octets, start, end, decoded = "undecoded" } = event.reading;
     const { name } = JSON.parse(octets.toString("utf8", start, end)).metadata;
     seen.push(`${name} ${decoded as string}`);
+    if (name === "close") watch.close();
     if (name === "throw") throw new Error("malformed");
     return name === "stop" ? "stop" : undefined;
   });
@@ -78,7 +79,7 @@ test("an object that cannot be parsed is passed on undecoded", async () => {
   assert.deepEqual(seen, ["a undecoded", "b decoded"]);
 });
 
-test("the watch pauses while over 1 MiB waits", async () => {
+test("the watch pauses while more than 1 MiB of events is queued", async () => {
   const { seen, parses, source, send } = reading();
   for (const name of ["a", "b", "c"]) send(name, large);
   assert.equal(source.backpressure(), undefined);
@@ -91,6 +92,14 @@ test("the watch pauses while over 1 MiB waits", async () => {
   assert.deepEqual(seen, ["a decoded", "resumed"]);
 });
 
+test("an event that arrives after the watch was closed is not decoded", async () => {
+  const { seen, parses, done, send } = reading();
+  send("close");
+  assert.equal(send("late", large), "stop");
+  await done;
+  assert.deepEqual([seen, parses], [["close undecoded"], []]);
+});
+
 test("updates of one object do not pause the watch, but its deletion does", () => {
   const { source, send } = reading();
   for (let count = 0; count < 5; count++) {
@@ -101,7 +110,7 @@ test("updates of one object do not pause the watch, but its deletion does", () =
   assert.ok(source.backpressure() instanceof Promise);
 });
 
-test("nothing follows an event at which the reader stops or throws, and a paused watch can end", async () => {
+test("nothing follows an event at which the reader stops or throws, even in a paused watch", async () => {
   for (const name of ["stop", "throw"]) {
     const { seen, parses, source, done, send } = reading();
     send(name, large);

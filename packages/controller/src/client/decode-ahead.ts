@@ -25,7 +25,7 @@ export function decodeAhead(
     resume?.();
     watch.close();
   };
-  // One object never fills the queue, so that its updates are merged instead of delaying the watch.
+  // Do not pause for one event, or for consecutive updates of one object, which are merged.
   const isOneObject = (): boolean =>
     waiting.length < 2 || (waiting.length === 2 && isReplacedBy(waiting[0]!, waiting[1]!));
   const isFull = (): boolean => waitingBytes > waitingBytesMax && !isOneObject();
@@ -68,6 +68,7 @@ export function decodeAhead(
       decoding = undefined;
     };
     const take = (event: RawWatchEvent): "stop" | void => {
+      if (closing.signal.aborted) return "stop";
       if (waiting.length === 0 && bytesOf(event) <= largeObjectBytes) return onEvent(event);
       // Only the last can be replaced: otherwise later versions would overtake it. The first is being decoded.
       if (waiting.length > 1 && isReplacedBy(waiting.at(-1)!, event)) release(waiting.pop()!);
