@@ -240,7 +240,7 @@ export interface HttpBody extends AsyncIterable<Uint8Array> {
   drain?(take: (chunk: Uint8Array) => void, backpressure?: Backpressure): Promise<void>;
 }
 
-/** If it returns a promise, the producer pauses until that resolves. The promise must not reject. */
+/** If it returns a promise, the producer pauses until that resolves. It must not reject, and must resolve if the request is aborted. */
 export type Backpressure = () => Promise<void> | undefined;
 
 /** Calls `take` with each chunk of a body. Uses `drain` if available, and iterates otherwise. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conflict, objectKey, type ConfigMap } from "@meridian/kube";
+import { SlicedJsonParser } from "../client/sliced-json.ts";
 import { informerHarness } from "../testdata/informer-harness.ts";
 import { refusals } from "../testdata/config-map-server.ts";
 import { enqueueKeys, type InformerHandler } from "./informer-handler.ts";
@@ -400,6 +401,27 @@ test("with decodeAhead, a large object arrives in order, frozen and transformed,
   assert.ok([large, large.metadata, large.data].every((part) => Object.isFrozen(part)) && isEqual());
   assert.equal(large.metadata.managedFields, undefined);
 });
+
+for (const logsBacklog of [true, false])
+  test(`a backlog of large objects is ${logsBacklog ? "logged with logsBacklog" : "not logged by default"}`, async (context) => {
+    const { apiServer, runtime, logged, start, pass, isEqual } = await informerHarness({
+      decodeAhead: true,
+      ...(logsBacklog && { logsBacklog }),
+    });
+    start();
+    await pass(1000);
+    context.mock.method(SlicedJsonParser.prototype, "parse", async (bytes: Buffer) => {
+      await runtime.clock.sleep(500);
+      return JSON.parse(bytes.toString());
+    });
+    for (let round = 0; round < 50; round++)
+      apiServer.put(`large-${round % 2}`, { v: String(round), padding: "x".repeat(600_000) });
+    await pass(20_000);
+    const warnings = logged.filter((line) => /falling behind.*n\/large-/.test(JSON.stringify(line))).length;
+    assert.deepEqual([warnings, isEqual()], [logsBacklog ? 3 : 0, false]);
+    await pass(10_000);
+    assert.ok(isEqual());
+  });
 
 test("with omitSpecAboveBytes, only the lister decodes the spec of a large object", async (context) => {
   const seen: string[] = [];

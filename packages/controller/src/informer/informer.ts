@@ -96,10 +96,15 @@ export interface InformerOptions<T extends ObjectLike = KubeObject> extends Info
   /**
    * Whether to decode JSON objects of over 256 KiB in slices when their watch events arrive, and their previous versions
    * before a handler gets those. Later events wait meanwhile, and consecutive updates of one object are merged.
-   * The watch pauses while over 1 MiB waits.
+   * The watch pauses while more than 1 MiB of other events is queued.
    * Use it if a filter, index or handler decodes every object. A transform then gets a frozen object. Default false.
    */
   readonly decodeAhead?: boolean;
+  /**
+   * Whether to log a warning while objects of over 16 KiB arrive more than 2 s late. To measure that, the informer lists one
+   * object after each 4 MiB of them, at most once per second. Default false.
+   */
+  readonly logsBacklog?: boolean;
   /**
    * The filter, indexes and handlers get a larger JSON object without its `spec`, so that its events cost little. `lister`
    * still returns whole objects. Use it instead of `decodeAhead` if they need only metadata and status. Default: no limit.
@@ -497,6 +502,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       compressed: this.#options.compressed ?? true,
       secondConnection: this.#options.secondConnection,
       decodeAhead: this.#options.decodeAhead,
+      logsBacklog: this.#options.logsBacklog,
       mapLimit: this.#options.mapLimit,
       onFailure: this.#options.onFailure,
     });

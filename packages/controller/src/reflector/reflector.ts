@@ -7,6 +7,7 @@ import { idleTimeout, type IdleTimeout } from "../client/idle-timeout.ts";
 import type { RawWatch } from "../client/watch-stream.ts";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
+import { BacklogMonitor } from "./backlog-monitor.ts";
 import { backoffMs } from "./backoff.ts";
 import { failureOf } from "./failure.ts";
 import type {
@@ -37,6 +38,7 @@ export class Reflector {
   readonly #options: ReflectorOptions;
   readonly #selection: SelectionOptions;
   #state: ReflectorState;
+  #backlog: BacklogMonitor | undefined;
   #connected = false;
   #lastFailure: LastFailure | undefined;
   #version = "";
@@ -139,6 +141,8 @@ export class Reflector {
 
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
   async run(signal: AbortSignal): Promise<void> {
+    if (this.#options.logsBacklog === true)
+      this.#backlog = new BacklogMonitor(this.#clock, () => this.#latestVersion(signal));
     try {
       while (!signal.aborted) {
         if (this.#state.pause !== undefined) await this.#pause(this.#state.pause, signal);
@@ -153,6 +157,12 @@ export class Reflector {
     } finally {
       this.#connected = false;
     }
+  }
+
+  async #latestVersion(signal: AbortSignal): Promise<string | undefined> {
+    const { client, type, namespace } = this.#options;
+    // Without the selectors, the server reads only one object.
+    return (await client.listRaw(type, { namespace, limit: 1, signal }, () => {})).resourceVersion;
   }
 
   async #pause(
@@ -336,7 +346,17 @@ export class Reflector {
     if (effect === "apply") target.apply(type, reading);
     else if (effect === "collect" && type === "DELETED") target.uncollect(reading.key);
     else if (effect === "collect") target.collect(reading);
+    this.#logIfLate(reading);
     return effect;
+  }
+
+  #logIfLate(reading: ObjectReading): void {
+    const { place } = this.#state;
+    // Initial events have old versions without being late.
+    if (place.at !== "watching" || place.initial || this.#backlog?.isLate(reading) !== true) return;
+    this.#log.warn("watch is falling behind; change large objects less often, or add CPU", {
+      lateObject: reading.key,
+    });
   }
 
   /** Advances the state machine. The cache is replaced here, because both pages and bookmarks can trigger that. */

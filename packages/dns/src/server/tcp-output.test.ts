@@ -21,7 +21,7 @@ test("small responses that are sent at once allocate no buffer", () => {
   assert.equal(send(output, 1, false).bytes.buffer, send(output, 2, false).bytes.buffer);
 });
 
-test("a queued response is not overwritten, and its whole buffer is reported", () => {
+test("a queued response is not overwritten, and its whole buffer is returned", () => {
   const output = new TcpOutput();
   const { bytes, held } = send(output, 1, true);
   send(output, 2, false);

@@ -43,8 +43,8 @@ export class TcpOutput {
   }
 
   /**
-   * Sends a copy of the batch, so that a client that does not read holds little memory. Returns the copy's buffer if
-   * the connection has queued it, to be freed once it is sent.
+   * Sends a copy of the batch, because the next read reuses the shared buffer. If the connection has queued the copy,
+   * returns its buffer, to be freed once it is sent.
    */
   flush(connection: StreamConnection): Uint8Array | undefined {
     const { length } = this;

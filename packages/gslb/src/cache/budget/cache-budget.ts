@@ -223,6 +223,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
       ...(isGslb && {
         transformLarge: { aboveBytes: untrimmedBytesMax, transform: (gslb) => trimGslb(gslb) as T },
       }),
+      logsBacklog: true,
       mapLimit: mapLimitFor(this.#options.geoTags ?? []),
       filter: {
         admits: (object, json) => {
