@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { registerGslbMetrics, type BalancerReadings } from "@meridian/gslb";
+import { registerInformerMetrics, type SourceInformer } from "@meridian/controller";
+import { gslbType, registerGslbMetrics, type BalancerReadings } from "@meridian/gslb";
 import { planGslb, type GslbPlan, type GslbSnapshot } from "@meridian/gslb/decide";
 import { Registry } from "prom-client";
 import { output } from "../test/support/command.ts";
@@ -27,6 +28,7 @@ type Fault =
   | "a parent that rejects updates"
   | "a dead operator"
   | "a lost API server"
+  | "a watch that is behind"
   | "an outdated replica"
   | "a nearly used budget"
   | "an object over the budget"
@@ -52,6 +54,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["a lost API server", "MeridianApiServerLost", [22, 59]],
+  ["a watch that is behind", "MeridianWatchBehind", [26, 59]],
   ["a deleted CRD", "MeridianCrdMissing", [22, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
@@ -66,6 +69,10 @@ const rules = fileURLToPath(new URL("../../deploy/chart/files/alerts.yaml", impo
 const zone = "cloud.example.com";
 const metadata = { namespace: "demo", name: "app" };
 const exposed = { targets: { A: ["192.0.2.1"], AAAA: [] }, source: "test" };
+const idleInformerStatus = {
+  ...{ replaces: 1, watches: 1, expired: 0, events: 0, bookmarks: 0, skipped: 0, lateChecks: 0, failures: 0 },
+  ...{ objects: 0, bytes: 0, version: "1", connected: true, lagMs: 0, handlerErrors: 0 },
+};
 
 test("Alerts: each rule has a case", async () => {
   const named = [...(await readFile(rules, "utf8")).matchAll(/- alert: (\w+)/g)].map(([, name]) => name);
@@ -181,6 +188,8 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     arch: "x64",
     os: "linux",
   });
+  const informerStatus = { ...idleInformerStatus };
+  registerInformerMetrics(registry, [{ type: gslbType, status: informerStatus } as SourceInformer]);
 
   const scrapes: string[] = [];
   for (let minute = 0; minute <= lastMinute; minute += 1) {
@@ -188,6 +197,7 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     if (present === "an unreachable peer") heartbeat.verdicts = 1;
     if (present === "a peer that fails every five minutes" && minute % 5 === 0) heartbeat.verdicts += 1;
     if (present === "a task that fails once") taskFailures.set("events", 1);
+    if (present === "a watch that is behind") informerStatus.lateChecks += 10;
     if (present === "a failover") counts.changes.set("failover", 1);
     if (present === "a host outside the zones") counts.errors = 1;
     delegation[present === "a parent that rejects updates" ? "failed" : "ensured"] += 1;

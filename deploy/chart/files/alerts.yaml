@@ -124,6 +124,14 @@ groups:
           summary: A Meridian replica cannot reach the API server
           description: It uses the last known health of this cluster's applications. If only some replicas fire, check their nodes.
           runbook_url: "docs/runbook.md#meridianapiserverlost"
+      - alert: MeridianWatchBehind
+        expr: increase(reflector_watch_behind_total[3m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A Meridian replica's watch of {{ $labels.name }} is behind the API server"
+          description: Large objects change faster than the replica reads them, so its answers can be outdated. Slow down their writer, or give the replica more CPU.
+          runbook_url: "docs/runbook.md#meridianwatchbehind"
       - alert: MeridianCrdMissing
         expr: meridian_operator_missing_crd == 1
         for: 1m

@@ -404,7 +404,7 @@ test("with decodeAhead, a large object arrives in order, frozen and transformed,
 
 for (const logsBacklog of [true, false])
   test(`a backlog of large objects is ${logsBacklog ? "logged with logsBacklog" : "not logged by default"}`, async (context) => {
-    const { apiServer, runtime, logged, start, pass, isEqual } = await informerHarness({
+    const { apiServer, informer, runtime, logged, start, pass, isEqual } = await informerHarness({
       decodeAhead: true,
       ...(logsBacklog && { logsBacklog }),
     });
@@ -419,6 +419,7 @@ for (const logsBacklog of [true, false])
     await pass(20_000);
     const warnings = logged.filter((line) => /falling behind.*n\/large-/.test(JSON.stringify(line))).length;
     assert.deepEqual([warnings, isEqual()], [logsBacklog ? 3 : 0, false]);
+    assert.equal(informer.status.lateChecks, warnings);
     await pass(10_000);
     assert.ok(isEqual());
   });

@@ -559,6 +559,7 @@ function sumOf(a: ReflectorCounts, b: ReflectorCounts): ReflectorCounts {
     events: a.events + b.events,
     bookmarks: a.bookmarks + b.bookmarks,
     skipped: a.skipped + b.skipped,
+    lateChecks: (a.lateChecks ?? 0) + (b.lateChecks ?? 0),
     failures: a.failures + b.failures,
   };
 }

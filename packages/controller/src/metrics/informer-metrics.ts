@@ -50,6 +50,10 @@ export function registerInformerMetrics(registry: Registry, informers: readonly 
     help: "Total number of watch bookmarks received.",
     of: ({ bookmarks }) => bookmarks,
   });
+  read(Counter, "reflector_watch_behind_total", {
+    help: "Total number of checks that found the watch over 2 seconds behind the server because of large objects.",
+    of: ({ lateChecks = 0 }) => lateChecks,
+  });
   read(Gauge, "reflector_last_resource_version", {
     help: "Resource version that the informer cache is synced to.",
     of: ({ version }) => Number(version),

@@ -78,6 +78,8 @@ export interface ReflectorCounts {
   readonly bookmarks: number;
   /** Events skipped because of an unexpected object kind or an unknown event type. */
   readonly skipped: number;
+  /** Checks of `logsBacklog` that found the watch behind the server. */
+  readonly lateChecks?: number;
   /** Failed lists and watches. */
   readonly failures: number;
 }

@@ -54,6 +54,7 @@ export class Reflector {
     events: 0,
     bookmarks: 0,
     skipped: 0,
+    lateChecks: 0,
     failures: 0,
   };
 
@@ -354,6 +355,7 @@ export class Reflector {
     const { place } = this.#state;
     // Initial events have old versions without being late.
     if (place.at !== "watching" || place.initial || this.#backlog?.isLate(reading) !== true) return;
+    this.#counts.lateChecks++;
     this.#log.warn("watch is falling behind; change large objects less often, or add CPU", {
       lateObject: reading.key,
     });
