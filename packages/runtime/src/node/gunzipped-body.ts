@@ -3,8 +3,8 @@ import { createGunzip, type Gunzip } from "node:zlib";
 
 import type { HttpBody, HttpClientResponse } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
+import { BodyConsumer } from "./body-consumer.ts";
 import { plainBytes } from "./bytes.ts";
-import { pauseUntil } from "./http-transport.ts";
 
 /** Size of decompressed chunks. Large chunks have less overhead and give a decoder several objects at a time. */
 const chunkBytes = 128 * 1024;
@@ -34,25 +34,19 @@ function gunzippedBody(body: HttpBody, attempt: string): HttpBody {
     async drain(take, backpressure) {
       const gunzip = createGunzip({ chunkSize: chunkBytes });
       const feeding = feed(body, gunzip);
-      let consumerError: { readonly reason: unknown } | undefined;
+      const consumer = new BodyConsumer(take, backpressure);
       gunzip.on("data", (chunk: Uint8Array) => {
-        if (consumerError !== undefined) return;
-        try {
-          take(plainBytes(chunk));
-          pauseUntil(gunzip, backpressure?.());
-        } catch (reason) {
-          consumerError = { reason };
-          gunzip.destroy();
-        }
+        consumer.pass(chunk, gunzip);
+        if (consumer.hasFailed) gunzip.destroy();
       });
       let failure: unknown;
       gunzip.once("error", (error) => (failure = error));
       await once(gunzip, "close").catch(() => {});
-      if (consumerError === undefined && failure !== undefined) {
+      if (!consumer.hasFailed && failure !== undefined) {
         throw await causeOf(feeding, networkFailure(attempt, failure));
       }
       await feeding.catch((error: unknown) => (failure = error));
-      if (consumerError !== undefined) throw consumerError.reason;
+      consumer.throwIfFailed();
       if (failure !== undefined) throw failure;
     },
   };

@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
-import type { Readable } from "node:stream";
-import type { Backpressure, HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
+import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 
 /** An HTTP/2 connection or an HTTP/1.1 connection pool to one origin. */
 export interface HttpTransport {
@@ -28,16 +27,4 @@ export function responseHeaders(received: IncomingHttpHeaders): HttpHeaders {
     headers[name] = Array.isArray(value) ? value.join(", ") : value;
   }
   return headers;
-}
-
-export interface DrainOptions {
-  readonly signal: AbortSignal | undefined;
-  readonly backpressure: Backpressure | undefined;
-}
-
-/** Applies the result of a `Backpressure`. */
-export function pauseUntil(stream: Readable, ready: Promise<void> | undefined): void {
-  if (ready === undefined) return;
-  stream.pause();
-  void ready.then(() => stream.resume());
 }

@@ -7,14 +7,9 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientOptions, HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
+import { BodyConsumer } from "./body-consumer.ts";
 import { plainBytes } from "./bytes.ts";
-import {
-  type DrainOptions,
-  type HttpTransport,
-  isSafeMethod,
-  responseHeaders,
-  pauseUntil,
-} from "./http-transport.ts";
+import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;
@@ -73,7 +68,7 @@ export class Http1Connections implements HttpTransport {
         headers: responseHeaders(incoming.headers),
         body: {
           [Symbol.asyncIterator]: () => this.#read(incoming, signal),
-          drain: (take, backpressure) => this.#drain(incoming, take, { signal, backpressure }),
+          drain: (take, backpressure) => this.#drain(incoming, new BodyConsumer(take, backpressure), signal),
         },
       };
     } catch (error) {
@@ -116,10 +111,9 @@ export class Http1Connections implements HttpTransport {
 
   async #drain(
     incoming: IncomingMessage,
-    take: (chunk: Uint8Array) => void,
-    { signal, backpressure }: DrainOptions,
+    consumer: BodyConsumer,
+    signal: AbortSignal | undefined,
   ): Promise<void> {
-    let consumerError: { readonly reason: unknown } | undefined;
     try {
       await new Promise<void>((resolve, reject) => {
         incoming.once("error", reject);
@@ -128,21 +122,15 @@ export class Http1Connections implements HttpTransport {
           reject(new Error("the connection closed before the response was complete")),
         );
         incoming.on("data", (chunk: Uint8Array) => {
-          if (consumerError !== undefined || signal?.aborted === true) return;
-          try {
-            take(plainBytes(chunk));
-            pauseUntil(incoming, backpressure?.());
-          } catch (reason) {
-            consumerError = { reason };
-            incoming.destroy();
-          }
+          if (signal?.aborted === true) return;
+          consumer.pass(chunk, incoming);
+          if (consumer.hasFailed) incoming.destroy();
         });
         if (incoming.destroyed && !incoming.readableEnded) reject(new Error("the connection is closed"));
       });
-      if (consumerError !== undefined || signal?.aborted === true)
-        throw new Error("the response was cancelled");
+      if (consumer.hasFailed || signal?.aborted === true) throw new Error("the response was cancelled");
     } catch (error) {
-      if (consumerError !== undefined) throw consumerError.reason;
+      consumer.throwIfFailed();
       if (signal?.aborted === true) throw signal.reason;
       throw networkFailure(`cannot read the response from ${this.#options.origin}`, error);
     }

@@ -10,14 +10,9 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
+import { BodyConsumer } from "./body-consumer.ts";
 import { plainBytes } from "./bytes.ts";
-import {
-  type DrainOptions,
-  type HttpTransport,
-  isSafeMethod,
-  responseHeaders,
-  pauseUntil,
-} from "./http-transport.ts";
+import { type HttpTransport, isSafeMethod, responseHeaders } from "./http-transport.ts";
 import { watchSession, type PingTimes } from "./session-ping.ts";
 
 /** Flow control windows, per stream and per connection. */
@@ -113,7 +108,7 @@ export class Http2Connection implements HttpTransport {
       headers: responseHeaders(headers),
       body: {
         [Symbol.asyncIterator]: () => this.#read(stream, signal),
-        drain: (take, backpressure) => this.#drain(stream, take, { signal, backpressure }),
+        drain: (take, backpressure) => this.#drain(stream, new BodyConsumer(take, backpressure), signal),
       },
     };
   }
@@ -212,11 +207,10 @@ export class Http2Connection implements HttpTransport {
 
   async #drain(
     stream: ClientHttp2Stream,
-    take: (chunk: Uint8Array) => void,
-    { signal, backpressure }: DrainOptions,
+    consumer: BodyConsumer,
+    signal: AbortSignal | undefined,
   ): Promise<void> {
     let failure: unknown;
-    let consumerError: { readonly reason: unknown } | undefined;
     let busyMs = 0;
     await new Promise<void>((resolve) => {
       const onClose = (): void => {
@@ -229,16 +223,11 @@ export class Http2Connection implements HttpTransport {
       stream.once("end", resolve);
       stream.once("close", onClose);
       stream.on("data", (chunk: Uint8Array) => {
-        if (consumerError !== undefined || signal?.aborted === true) return;
+        if (consumer.hasFailed || signal?.aborted === true) return;
         this.#noteActivity();
         const startMs = performance.now();
-        try {
-          take(plainBytes(chunk));
-          pauseUntil(stream, backpressure?.());
-        } catch (reason) {
-          consumerError = { reason };
-          return cancel(stream);
-        }
+        consumer.pass(chunk, stream);
+        if (consumer.hasFailed) return cancel(stream);
         busyMs += performance.now() - startMs;
         if (busyMs < busyMsMax || stream.isPaused()) return;
         busyMs = 0;
@@ -247,7 +236,7 @@ export class Http2Connection implements HttpTransport {
       });
     });
     this.#done(stream);
-    if (consumerError !== undefined) throw consumerError.reason;
+    consumer.throwIfFailed();
     this.#checkComplete(stream, failure, signal);
   }
 
