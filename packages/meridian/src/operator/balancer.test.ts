@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
 import { composeMessage } from "@meridian/dns";
+import { processMemory } from "@meridian/dns/service/node";
 import { parseOperatorConfig, type OperatorConfig } from "@meridian/gslb";
 import { endpointSliceType, leaseType, serviceType } from "@meridian/kube";
 import { ClosingStack, type HttpServer, type Runtime } from "@meridian/runtime";
@@ -126,6 +128,23 @@ test("if a reconfigured operator cannot start, /readyz fails once the lease expi
   await complete(second.ready);
   assert.equal(await readyz(), "200 ok");
   assert.equal(balancer.operator, second);
+  await complete(closing.close());
+});
+
+test("a replaced operator's caches can be garbage collected before the next operator is ready", async () => {
+  const { balancer, closing, complete, pass, leave } = await runningBalancer();
+  const caches = [new WeakRef(balancer.operator.copies[0]!)];
+  await complete((await complete(balancer.reconfigure(configWith(31)))).ready);
+  caches.push(new WeakRef(balancer.operator.copies[0]!));
+  await leave();
+  await complete(balancer.reconfigure(configWith(32)));
+  await pass(1);
+  await setImmediate();
+  processMemory().collector.collectOnce();
+  assert.deepEqual(
+    caches.map((cache) => cache.deref() === undefined),
+    [true, true],
+  );
   await complete(closing.close());
 });
 

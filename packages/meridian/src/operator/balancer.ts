@@ -10,6 +10,7 @@ import {
   signatureCacheBytes,
   TsigKeyring,
   ZoneTransferClient,
+  type LastGoodGeo,
   type ZoneSigning,
 } from "@meridian/dns";
 import type { UdpWorkers } from "@meridian/dns/workers";
@@ -129,7 +130,7 @@ export async function startBalancer(
 
   // A peer that stalls during a transfer gets the same timeout as one that does not answer a query.
   const transfers = new ZoneTransferClient(runtime, { from, idleMs: config.peerDeadlineMs });
-  const start = (settings: OperatorConfig, before?: Operator): OperatorReplica =>
+  const start = (settings: OperatorConfig, lastGoodGeo?: LastGoodGeo): OperatorReplica =>
     startOperator(runtime, {
       client,
       transfers,
@@ -153,7 +154,7 @@ export async function startBalancer(
       missingPermissions: options.missingPermissions,
       renewsLease: options.renewsLease,
       hostname: options.hostname,
-      lastGoodGeo: before?.lastGoodGeo(),
+      lastGoodGeo,
       tracer: options.tracer,
       openFile: options.openFile,
       proxyFor: options.proxyFor,
@@ -165,11 +166,11 @@ export async function startBalancer(
   let wasEverReady = false;
   let isDraining = false;
   let isHandingOver = false;
-  const run = (settings: OperatorConfig, before?: Operator): OperatorReplica => {
+  const run = (settings: OperatorConfig, lastGoodGeo?: LastGoodGeo): OperatorReplica => {
     registered.replace(() => {
       isReady = false;
       options.onReadyChange?.(isReady);
-      const started = (operator = start(settings, before));
+      const started = (operator = start(settings, lastGoodGeo));
       started.ready.then(
         () => {
           isReady ||= operator === started;
@@ -241,7 +242,8 @@ export async function startBalancer(
     async reconfigure(settings) {
       await operator.stop();
       if (isClosed) throw new Error("the balancer is closed");
-      return run(settings, operator);
+      // Closures would keep the old operator itself, and so its caches, in memory.
+      return run(settings, operator.lastGoodGeo());
     },
     async drain(minDelayMs, signal) {
       isDraining = true;
