@@ -36,6 +36,8 @@ export interface PeerSessionState {
   readonly hasSignedNotify: boolean;
   /** Whether the last serial check found a view. A k8gb peer has none, and neither has a peer that is starting. */
   readonly servesView: boolean;
+  /** Whether the peer had the key at the last check that could not transfer its view. */
+  readonly hasUnreadView: boolean;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
   readonly polledSerial: number | undefined;
   /** Whether the latest fetch mode other than `undecided` was `polling`. */
@@ -117,6 +119,7 @@ export const initialPeerSessionState: PeerSessionState = {
   isReconfigured: false,
   hasSignedNotify: false,
   servesView: false,
+  hasUnreadView: false,
   polledSerial: undefined,
   wasPolled: false,
 };
@@ -196,8 +199,10 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         fetch: state.fetch.mode === "polling" ? state.fetch : undecided,
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
+        hasUnreadView: check.isAuthenticated,
       };
-      return input.isViewDropped ? step(next, { do: "report declared hosts" }) : step(next);
+      const hasLostKey = state.hasUnreadView && !check.isAuthenticated;
+      return input.isViewDropped || hasLostKey ? step(next, { do: "report declared hosts" }) : step(next);
     }
     case "unreachable": {
       const next = { ...afterFailure(state, atMs), servesView: false };

@@ -205,12 +205,13 @@ export class PeerSession {
   }
 
   /**
-   * Whether the peer's declared hosts have been transferred, or the peer serves its zone but cannot report them. A peer
-   * that is starting is polled too, and will declare its hosts soon.
+   * Whether the peer's declared hosts have been transferred, or the peer serves its zone and has no key to report them with.
+   * A peer that is starting, or whose transfers fail, is polled too, but may still declare hosts.
    */
   get areDeclaredHostsKnown(): boolean {
-    const { fetch } = this.#state;
-    return this.#transfer.view.serial !== undefined || (fetch.mode === "polling" && fetch.isServing === true);
+    const { fetch, hasUnreadView } = this.#state;
+    if (this.#transfer.view.serial !== undefined) return true;
+    return fetch.mode === "polling" && fetch.isServing === true && !hasUnreadView;
   }
 
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */

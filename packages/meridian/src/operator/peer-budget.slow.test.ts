@@ -124,6 +124,26 @@ test("a local Gslb takes a peer's hosts over even if it arrives before they are 
   assert.deepEqual([fleet.answer("eu", "app44"), refused("eu")], ["eu+us", []]);
 });
 
+test("a restart keeps the served hosts of a peer whose zone has become too large to transfer", async () => {
+  const { fleet, setHosts, served, restart } = await open(
+    { eu2: "replica" },
+    { MERIDIAN_BUDGET_PEER_MIB: "1" },
+  );
+  await setHosts("us", "app", 3);
+  await setHosts("us", "app", 600);
+  for (const restarted of ["eu2", "eu"]) {
+    await restart(restarted);
+    for (const tag of ["eu", "eu2"]) assert.deepEqual(served(tag, "app"), labels("app", 3));
+  }
+  await fleet.setReady("us", "app", false);
+  await fleet.pass(5_000);
+  assert.deepEqual([served("eu", "app"), served("eu2", "app")], [[], []]);
+  await fleet.setReady("us", "app", true);
+  await setHosts("us", "app", 5);
+  await fleet.pass(60_000);
+  for (const tag of ["eu", "eu2"]) assert.deepEqual(served(tag, "app"), labels("app", 5));
+});
+
 test("explain names a peer whose zone is too large to transfer", async () => {
   const { fleet, setHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
   await setHosts("us", "app", 600);
