@@ -52,7 +52,13 @@ for (const [when, change, compactionMiB] of [
     ]);
   });
 
+test("V8 compiles later only under a limit of up to 176 MiB", () => {
+  const compilesLater = (limitMiB: number) =>
+    heapFlags({ ...short, limitBytes: limitMiB * MiB }, 26).includes("--invocation-count-for-maglev=3000");
+  assert.deepEqual([128, 176, 177].map(compilesLater), [true, true, false]);
+});
+
 test("this version of Node accepts its flags", () => {
-  const flags = heapFlags(short, Number.parseInt(process.versions.node));
+  const flags = heapFlags({ ...short, limitBytes: 128 * MiB }, Number.parseInt(process.versions.node));
   assert.equal(spawnSync(process.execPath, [...flags, "-e", "0"]).status, 0);
 });

@@ -5,6 +5,13 @@ const reserveBytes = 88 * mebibyte;
 const holdMs = 60_000;
 /** Node never sets V8's heap limit below half of this, which is too much for a smaller container. */
 const smallContainerBytes = 512 * mebibyte;
+/** Up to this limit, the reserve is half of the memory or more, so memory always counts as short. */
+const tinyContainerBytes = 2 * reserveBytes;
+/**
+ * Calls before V8's mid-tier compiler takes a function. With the default of 400, a start queues so many at once that malloc
+ * keeps about 15 MiB afterwards.
+ */
+const callsBeforeCompiling = 3_000;
 /** How many MiB a collection may move while V8 optimizes for size. V8's default can take 200 ms. */
 const compactionMiB = { default: 12, limited: 1 };
 
@@ -36,10 +43,11 @@ export function heapFlags(state: HeapState, nodeMajor: number): readonly string[
   const flags = [optimizesForSize ? "--optimize-for-size" : "--no-optimize-for-size"];
   if (limitBytes < smallContainerBytes)
     flags.push(`--heap-growing-percent=${heapGrowthPercent(optimizesForSize ? 0 : freeBytes, heapBytes)}`);
-  // V8 prints an error for an unknown flag, so this one is set only for the image's version.
+  // V8 prints an error for an unknown flag, so these are set only for the image's version.
   if (nodeMajor === 26) {
     const size = isStarting || freeBytes < reserveBytes / 2 ? compactionMiB.default : compactionMiB.limited;
     flags.push(`--compaction-max-evacuated-bytes-mb-for-reduce-memory=${size}`);
+    if (limitBytes <= tinyContainerBytes) flags.push(`--invocation-count-for-maglev=${callsBeforeCompiling}`);
   }
   return flags;
 }
@@ -55,7 +63,7 @@ export class MemoryPressure {
 
   shouldOptimizeForSize({ freeBytes, isStarting, nowMs }: MemoryReading): boolean {
     if (freeBytes < reserveBytes) this.#shortAtMs = nowMs;
-    if (this.#limitBytes <= 2 * reserveBytes || nowMs - this.#shortAtMs < holdMs) return true;
+    if (this.#limitBytes <= tinyContainerBytes || nowMs - this.#shortAtMs < holdMs) return true;
     // A start has long steps, during which there are no readings.
     return isStarting && this.#limitBytes < smallContainerBytes;
   }
