@@ -3,7 +3,7 @@ import { nxdomainClusters } from "../src/decide/difference.ts";
 import { canonicalName, zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import { removalsSince } from "../src/state/stored-history.ts";
-import { overBudgetHint } from "../src/text/over-budget.ts";
+import { overBudgetHint, refusedZoneHint } from "../src/text/over-budget.ts";
 import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import { hostRejectionsIn, rejectsFurtherHosts } from "../src/text/stored-messages.ts";
@@ -115,8 +115,11 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
   const { isComplete, state, published, gslbsWithoutHosts } = cluster;
   if (state !== "reachable" && state !== "stale") return undefined;
   const zones = published?.zones.map(({ zone }) => zone);
-  if (zones !== undefined && zoneOf(host, zones) === undefined)
-    return `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
+  if (zones !== undefined && zoneOf(host, zones) === undefined) {
+    const text = `this host is not in a zone that the cluster serves (${zones.join(", ") || "none"})`;
+    const hint = refusedZoneHint(published?.overBudget);
+    return hint === undefined ? text : `${text}; ${hint}`;
+  }
   const sources = cluster.staticSources(host).map((key) => {
     const isRefused = published?.overBudget?.some(
       (each) => each.kind === "DNSEndpoint" && each.limit !== "map" && objectKey(each) === key,

@@ -14,7 +14,7 @@ import type { PeerSession } from "../peers/peer-session.ts";
 import { addressObject } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { overBudgetHint } from "../text/over-budget.ts";
+import { overBudgetHint, refusedZoneHint } from "../text/over-budget.ts";
 import { oversizedPeerHint } from "../text/oversized-peer.ts";
 
 export interface ExplainFacts {
@@ -85,8 +85,10 @@ function isKnown({ host, holder, zone }: ExplainFacts): boolean {
 }
 
 function problem(facts: ExplainFacts, plan: HostPlan | undefined): string | undefined {
-  if (facts.zone === undefined)
-    return `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`;
+  if (facts.zone === undefined) {
+    const hint = refusedZoneHint(facts.overBudget) ?? "check the name, or create a ZoneDelegation";
+    return `${facts.host} is not in a zone that this cluster serves; ${hint}`;
+  }
   if (facts.holder === undefined) {
     const text = facts.isPeerOnly ? peerOnlyText(facts.host) : `this cluster has no Gslb for ${facts.host}`;
     const oversized = facts.sessions.flatMap(({ geoTag, isOversized }) => (isOversized ? geoTag : []));

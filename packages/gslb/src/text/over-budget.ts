@@ -16,7 +16,17 @@ export function overBudgetHint(objects: readonly OverBudgetObject[] = []): strin
         : `${object.kind} ${objectKey(object)}`,
     );
   if (names.length === 0) return undefined;
-  // The published list is limited, so the number of the others is unknown.
-  const shown = names.slice(0, objectsMax).join(" or ") + (names.length > objectsMax ? " or others" : "");
-  return `it may belong to an object that exceeds the memory budget: ${shown} (shrink it, or raise the limit that "meridian status" names)`;
+  return `it may belong to an object that exceeds the memory budget: ${anyOf(names)} (shrink it, or raise the limit that "meridian status" names)`;
+}
+
+/** For a host outside the served zones. `undefined` if no ZoneDelegation is refused. */
+export function refusedZoneHint(objects: readonly OverBudgetObject[] = []): string | undefined {
+  const names = objects.filter(({ limit }) => limit === "zones").map(({ name }) => name);
+  if (names.length === 0) return undefined;
+  return `it may belong to a ZoneDelegation that exceeds the memory budget: ${anyOf(names)} (see "meridian status" for the remedy)`;
+}
+
+/** The published list is limited, so the number of the others is unknown. */
+function anyOf(names: readonly string[]): string {
+  return names.slice(0, objectsMax).join(" or ") + (names.length > objectsMax ? " or others" : "");
 }
