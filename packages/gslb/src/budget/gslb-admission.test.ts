@@ -167,3 +167,29 @@ test("an IPv6 address costs more, but refused ones do not add to what a Gslb hol
   const [ipv4, ipv6, both] = demands as [Demand, Demand, Demand];
   assert.deepEqual([ipv6.bytes - ipv4.bytes, both.heldBytes], [10 * 300, ipv4.bytes]);
 });
+
+for (const [name, exposedIps, expected] of [
+  ["has no addresses in its status", [], { A: ["a1", "a2"], AAAA: [":1", ":2"] }],
+  ["replaces all its addresses", ["a8", "a9", ":8", ":9"], { A: ["a1", "a2"], AAAA: [":1", ":2"] }],
+  ["replaces its IPv6 addresses", ["a3", "a4", ":8", ":9"], { A: ["a3", "a4"], AAAA: [":1", ":2"] }],
+  ["adds IPv6 addresses", ["a1", "a2", "a3", "a4"], { A: ["a1", "a2", "a3", "a4"], AAAA: [] }],
+] as const)
+  test(`a Gslb over the budget that ${name} keeps the served ones, and divides the rest between the families`, () => {
+    const admission = new GslbAdmission(
+      {
+        record() {},
+        release() {},
+        request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
+      },
+      { heldBytesOf: () => 0, release() {} },
+      { peerCount: () => 1 },
+    );
+    const servers = [server(host)];
+    const overBudget = admission.check({
+      gslb: { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } },
+      resolved: { outcome: { kind: "resolved", servers } } as unknown as ResolvedReference,
+      status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers, loadBalancer: { exposedIps } },
+    });
+    const targets = { A: ["a1", "a2", "a3", "a4"], AAAA: [":1", ":2", ":3", ":4"] };
+    assert.deepEqual(overBudget?.limitAddresses({ source: "test", targets }).targets, expected);
+  });

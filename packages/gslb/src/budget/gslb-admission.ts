@@ -1,6 +1,7 @@
 import { objectKey } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
+import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -225,20 +226,16 @@ function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
   return { all, ipv6 };
 }
 
+interface AddressLimit {
+  readonly hosts: ReadonlySet<string>;
+  /** The addresses that are already served. There are at most `count`. */
+  readonly preferred: readonly string[];
+  readonly count: number;
+}
+
 /** Leaves only the given hosts, with `count` addresses each. */
-function withAddresses(
-  exposed: ExposedOutcome,
-  limit: {
-    readonly hosts: ReadonlySet<string>;
-    readonly preferred: readonly string[];
-    readonly count: number;
-  },
-): ExposedOutcome {
+function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): ExposedOutcome {
   const { targets, hosts } = exposed;
-  const current = new Set(targets && [...targets.A, ...targets.AAAA]);
-  const ranked = new Set([...limit.preferred.filter((address) => current.has(address)), ...current]);
-  const kept = new Set([...ranked].slice(0, limit.count));
-  const isKept = (address: string): boolean => kept.has(address);
   // The hosts of one Gateway share their addresses.
   const limited = new Map<ExposedOutcome, ExposedOutcome>();
   const byHost = [...(hosts ?? [])]
@@ -246,7 +243,21 @@ function withAddresses(
     .map(([host, own]) => [host, getOrInsert(limited, own, () => withAddresses(own, limit))] as const);
   return {
     ...exposed,
-    ...(targets && { targets: { A: targets.A.filter(isKept), AAAA: targets.AAAA.filter(isKept) } }),
+    ...(targets && { targets: keptAddresses(targets, limit) }),
     ...(hosts && { hosts: new Map(byHost) }),
   };
+}
+
+/** After the preferred addresses, each further one goes to the family that has fewer, so that neither is left without any. */
+function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
+  const preferred = new Set(limit.preferred);
+  const rank = (family: readonly string[]): readonly { address: string; place: number }[] =>
+    [...new Set([...family.filter((address) => preferred.has(address)), ...family])].map((address, at) => ({
+      address,
+      place: preferred.has(address) ? -1 : at,
+    }));
+  const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
+  const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));
+  const isKept = (address: string): boolean => kept.has(address);
+  return { A: A.filter(isKept), AAAA: AAAA.filter(isKept) };
 }

@@ -135,6 +135,22 @@ test("a refused Gslb is admitted when another one makes room", async () => {
   assert.deepEqual([answer("late29"), refused()], [["192.0.2.1"], []]);
 });
 
+test("a Gslb that is applied again during its grace period keeps its hosts at a full budget", async () => {
+  const { cluster, settle, createApp, answer, refused, setHosts } = await open({
+    MERIDIAN_DELETION_GRACE_SECONDS: "1800",
+  });
+  await setHosts("app", 60);
+  await settle(createApp("late"));
+  await setHosts("late", 30);
+  await settle(cluster().client.delete(gslbType, ref("app")));
+  assert.deepEqual(answer("app59"), ["192.0.2.1"]);
+  await settle(createGslb(cluster().client, "app", { strategy: { type: "roundRobin" } }));
+  assert.deepEqual(
+    [answer("app59"), answer("late0"), refused()],
+    [["192.0.2.1"], [], ["Gslb late namespace"]],
+  );
+});
+
 test("more addresses cannot take served hosts past the budget", async () => {
   const { cluster, settle, answer, accepted, setHosts } = await open();
   await setHosts("app", 60);
