@@ -23,6 +23,20 @@ const app = `app.${zoneName}`;
 const withTargets = (hosts: readonly string[], targets?: readonly string[]): Map<string, typeof targets> =>
   new Map(hosts.map((host) => [host, targets]));
 
+for (const side of ["this cluster", "the peer"])
+  test(`the hosts of a peer that was always over the limit are unknown until ${side} has no key`, async () => {
+    const harness = openPeerHarness([app], { key: fleetKey(), memory: new PeerMemory(mebibyte) });
+    const peer = await startPeer(harness, { key: fleetKey() });
+    peer.publish(withTargets([app, ...hostNames(200)], ["192.0.2.1"]));
+    harness.session.setServers([peerServer]);
+    await harness.advance(3 * periodMs);
+    assert.deepEqual([harness.seen(app), harness.session.areDeclaredHostsKnown], ["fresh 192.0.2.1", false]);
+    if (side === "the peer") peer.keyring.replace([]);
+    else harness.session.setKey(undefined);
+    await harness.advance(3 * periodMs);
+    assert.equal(harness.declaredHostsChanges.at(-1), true);
+  });
+
 // 200 hosts are refused after the transfer, and 1,000 while they arrive.
 for (const count of [200, 1_000])
   test(`a peer with ${count} hosts over the limit is polled, rarely downloaded, and transferred once it fits`, async () => {

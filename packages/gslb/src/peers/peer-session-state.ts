@@ -36,8 +36,8 @@ export interface PeerSessionState {
   readonly hasSignedNotify: boolean;
   /** Whether the last serial check found a view. A k8gb peer has none, and neither has a peer that is starting. */
   readonly servesView: boolean;
-  /** Whether the peer had the key at the last check that could not transfer its view. */
-  readonly hasUnreadView: boolean;
+  /** Whether the peer authenticated at the last "not transferable" check. A timeout does not change it. */
+  readonly isAuthenticated: boolean;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
   readonly polledSerial: number | undefined;
   /** Whether the latest fetch mode other than `undecided` was `polling`. */
@@ -119,7 +119,7 @@ export const initialPeerSessionState: PeerSessionState = {
   isReconfigured: false,
   hasSignedNotify: false,
   servesView: false,
-  hasUnreadView: false,
+  isAuthenticated: false,
   polledSerial: undefined,
   wasPolled: false,
 };
@@ -131,7 +131,8 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       return step({ ...state, servers: input.servers, isReconfigured: true }, { do: "poll now" });
     case "key changed": {
       const fetch = input.hasKey || state.fetch.mode === "undecided" ? state.fetch : undecided;
-      return step({ ...state, fetch, isReconfigured: true }, { do: "poll now" });
+      const isAuthenticated = input.hasKey && state.isAuthenticated;
+      return step({ ...state, fetch, isAuthenticated, isReconfigured: true }, { do: "poll now" });
     }
     case "poll started": {
       const next = { ...clearHostsFailed(state), isReconfigured: false };
@@ -199,9 +200,9 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         fetch: state.fetch.mode === "polling" ? state.fetch : undecided,
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
-        hasUnreadView: check.isAuthenticated,
+        isAuthenticated: check.isAuthenticated,
       };
-      const hasLostKey = state.hasUnreadView && !check.isAuthenticated;
+      const hasLostKey = state.isAuthenticated && !check.isAuthenticated;
       return input.isViewDropped || hasLostKey ? step(next, { do: "report declared hosts" }) : step(next);
     }
     case "unreachable": {

@@ -209,9 +209,9 @@ export class PeerSession {
    * A peer that is starting, or whose transfers fail, is polled too, but may still declare hosts.
    */
   get areDeclaredHostsKnown(): boolean {
-    const { fetch, hasUnreadView } = this.#state;
+    const { fetch, isAuthenticated } = this.#state;
     if (this.#transfer.view.serial !== undefined) return true;
-    return fetch.mode === "polling" && fetch.isServing === true && !hasUnreadView;
+    return fetch.mode === "polling" && fetch.isServing === true && !isAuthenticated;
   }
 
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */
