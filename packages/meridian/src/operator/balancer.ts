@@ -242,8 +242,11 @@ export async function startBalancer(
     async reconfigure(settings) {
       await operator.stop();
       if (isClosed) throw new Error("the balancer is closed");
-      // Closures would keep the old operator itself, and so its caches, in memory.
-      return run(settings, operator.lastGoodGeo());
+      // The new operator keeps its options, so they must not refer to the old one, nor to its GeoIP database once that is read.
+      const geo = { ...operator.lastGoodGeo() };
+      const started = run(settings, geo);
+      geo.database = geo.map = undefined;
+      return started;
     },
     async drain(minDelayMs, signal) {
       isDraining = true;
