@@ -1,10 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressFilterLabel } from "../decide/answer-labels.ts";
+import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { host, record, server } from "../testdata/gslb-plans.ts";
 import { allocate, type Demand } from "./allocate.ts";
 import { GslbAdmission } from "./gslb-admission.ts";
+
+/** Grants every Gslb only what it already serves. */
+function refusingAdmission(): GslbAdmission {
+  return new GslbAdmission(
+    {
+      record() {},
+      release() {},
+      request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
+    },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: () => 1, runsChecks: true },
+  );
+}
 
 /** The estimate for a host with three addresses. */
 function bytesOf(annotations: Record<string, string>, { runsChecks = true, labels = {} } = {}): number {
@@ -52,15 +66,7 @@ test("each distinct Service counts, also if others have its name, and a few do n
 });
 
 test("a Gslb over the budget keeps the addresses of its served hosts only", () => {
-  const admission = new GslbAdmission(
-    {
-      record() {},
-      release() {},
-      request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
-    },
-    { heldBytesOf: () => 0, release() {} },
-    { peerCount: () => 1, runsChecks: true },
-  );
+  const admission = refusingAdmission();
   const hosts = [host, `new.${host}`];
   const outcome: ResolvedReference["outcome"] = {
     kind: "resolved",
@@ -175,15 +181,7 @@ for (const [name, exposedIps, expected] of [
   ["adds IPv6 addresses", ["a1", "a2", "a3", "a4"], { A: ["a1", "a2", "a3", "a4"], AAAA: [] }],
 ] as const)
   test(`a Gslb over the budget that ${name} keeps the served ones, and divides the rest between the families`, () => {
-    const admission = new GslbAdmission(
-      {
-        record() {},
-        release() {},
-        request: (demand) => ({ ...demand, limit: "total", grantedBytes: demand.heldBytes, message: "" }),
-      },
-      { heldBytesOf: () => 0, release() {} },
-      { peerCount: () => 1 },
-    );
+    const admission = refusingAdmission();
     const servers = [server(host)];
     const overBudget = admission.check({
       gslb: { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } },
@@ -193,3 +191,45 @@ for (const [name, exposedIps, expected] of [
     const targets = { A: ["a1", "a2", "a3", "a4"], AAAA: [":1", ":2", ":3", ":4"] };
     assert.deepEqual(overBudget?.limitAddresses({ source: "test", targets }).targets, expected);
   });
+
+/** Feeds the addresses that a refused Gslb keeps back as its status. @returns what each host has after each reconcile */
+function keptOverTime(exposed: ExposedOutcome, exposedIps: readonly string[]): readonly string[] {
+  const admission = refusingAdmission();
+  const gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } };
+  const servers = [...(exposed.hosts?.keys() ?? [host])].map((each) => server(each));
+  const resolved = { outcome: { kind: "resolved", servers } } as unknown as ResolvedReference;
+  return [1, 2, 3].map(() => {
+    const status = {
+      geoTag: "eu",
+      healthyRecords: {},
+      serviceHealth: {},
+      servers,
+      loadBalancer: { exposedIps },
+    };
+    admission.setAddresses({ ...gslb, status }, exposed);
+    const kept = admission.check({ gslb, resolved, status })!.limitAddresses(exposed);
+    const sets = [...(kept.hosts?.values() ?? [kept])].map(({ targets }) => targets!);
+    exposedIps = sets.flatMap(({ A, AAAA }) => [...A, ...AAAA]);
+    return sets.map(({ A, AAAA }) => `${A.length}+${AAAA.length}`).join(" ");
+  });
+}
+
+const many = (prefix: string, length = 32) => Array.from({ length }, (_, index) => prefix + index);
+
+test("hosts behind different Gateways do not gain refused addresses from one reconcile to the next", () => {
+  const behind = (prefix: string) => ({ source: "test", targets: { A: many(prefix), AAAA: [] } });
+  const hosts = new Map([
+    [host, behind("a")],
+    [`other.${host}`, behind("b")],
+  ]);
+  assert.deepEqual(keptOverTime({ source: "test", hosts }, ["a0", "b0"]), Array(3).fill("4+0 4+0"));
+  assert.deepEqual(
+    keptOverTime({ source: "test", hosts }, [...many("a", 9), "b0"]),
+    Array(3).fill("9+0 9+0"),
+  );
+});
+
+test("a refused Gslb gets no more new IPv6 addresses than its estimate includes", () => {
+  const targets = { A: many("a"), AAAA: many(":") };
+  assert.deepEqual(keptOverTime({ source: "test", targets }, many("old")), Array(3).fill("28+4"));
+});

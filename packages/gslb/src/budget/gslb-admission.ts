@@ -41,13 +41,18 @@ interface GslbRequest extends Requested {
   readonly stored?: () => readonly DnsEndpointRecord[] | undefined;
 }
 
+interface KnownAddresses extends AddressCounts {
+  /** The distinct address sets of the hosts, if they do not all have the same. */
+  readonly sets?: readonly FamilyTargets[];
+}
+
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
 export class GslbAdmission {
   readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
   readonly #peerOnly: Pick<PeerOnlyAdmission, "heldBytesOf" | "release">;
   readonly #peerCount: () => number;
   readonly #runsChecks: boolean;
-  readonly #addressCounts = new Map<string, AddressCounts>();
+  readonly #addresses = new Map<string, KnownAddresses>();
 
   constructor(
     ledger: Pick<BudgetLedger, "record" | "request" | "release">,
@@ -72,19 +77,22 @@ export class GslbAdmission {
   setAddresses({ metadata, status }: Gslb, exposed: ExposedOutcome): boolean {
     if (exposed.targets === undefined && exposed.hosts === undefined) return false;
     const key = objectKey(metadata);
-    const before = this.#addressCounts.get(key) ?? exposedCounts(status);
+    const before: KnownAddresses = this.#addresses.get(key) ?? exposedCounts(status);
     const counts = addressCountsOf(exposed);
-    this.#addressCounts.set(key, counts);
-    return counts.all !== before.all || counts.ipv6 !== before.ipv6;
+    const sets =
+      exposed.hosts && [...new Set(exposed.hosts.values())].flatMap(({ targets }) => targets ?? []);
+    this.#addresses.set(key, sets === undefined ? counts : { ...counts, sets });
+    const hasNewSets = sets !== undefined && before.sets === undefined;
+    return hasNewSets || counts.all !== before.all || counts.ipv6 !== before.ipv6;
   }
 
   check({ gslb, resolved, status, stored }: GslbRequest): OverBudget | undefined {
     const key = objectKey(gslb.metadata);
     const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
-    const addressesMax = Math.max(includedAddresses, heldAddresses.length);
     const inStatus = exposedCounts(status);
-    const addresses = this.#addressCounts.get(key) ?? inStatus;
+    const addresses: KnownAddresses = this.#addresses.get(key) ?? inStatus;
+    const addressesMax = Math.max(includedAddresses, heldPerHost(heldAddresses, addresses));
     const heldHosts = statusHosts(status);
     const hosts = servers.map(hostOf);
     const held = servers.filter((_, at) => heldHosts.has(hosts[at]!));
@@ -92,7 +100,7 @@ export class GslbAdmission {
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addresses);
     const isAllHeld = newHosts.length === 0 && addresses.all <= addressesMax;
-    // `withAddresses` prefers the addresses in the status, so refused IPv6 addresses must not count.
+    // `keptAddresses` prefers the addresses in the status and then IPv4, so refused IPv6 addresses must not count.
     const heldCounts =
       addresses.all <= addressesMax
         ? addresses
@@ -148,7 +156,7 @@ export class GslbAdmission {
   }
 
   forget(key: string): void {
-    this.#addressCounts.delete(key);
+    this.#addresses.delete(key);
     this.#ledger.release("Gslb", key);
   }
 
@@ -226,9 +234,18 @@ function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
   return { all, ipv6 };
 }
 
+/** The most addresses that one host is served with. A status lists those of all hosts together. */
+function heldPerHost(inStatus: readonly string[], { sets }: KnownAddresses): number {
+  if (sets === undefined) return inStatus.length;
+  const held = new Set(inStatus);
+  const countOf = ({ A, AAAA }: FamilyTargets): number =>
+    [...A, ...AAAA].filter((address) => held.has(address)).length;
+  return sets.reduce((most, set) => Math.max(most, countOf(set)), 0);
+}
+
 interface AddressLimit {
   readonly hosts: ReadonlySet<string>;
-  /** The addresses that are already served. There are at most `count`. */
+  /** The addresses that are already served. */
   readonly preferred: readonly string[];
   readonly count: number;
 }
@@ -248,13 +265,16 @@ function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): ExposedOut
   };
 }
 
-/** After the preferred addresses, each further one goes to the family that has fewer, so that neither is left without any. */
+/**
+ * Keeps the served addresses, and then adds to the family that has fewer. Beyond `includedAddresses` of each, IPv4 comes first,
+ * because it costs less.
+ */
 function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
   const preferred = new Set(limit.preferred);
   const rank = (family: readonly string[]): readonly { address: string; place: number }[] =>
     [...new Set([...family.filter((address) => preferred.has(address)), ...family])].map((address, at) => ({
       address,
-      place: preferred.has(address) ? -1 : at,
+      place: preferred.has(address) ? -1 : Math.min(at, includedAddresses),
     }));
   const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
   const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));

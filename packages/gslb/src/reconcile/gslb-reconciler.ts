@@ -240,7 +240,7 @@ export class GslbReconciler {
 
   #checkBudget(requested: ResolvedGslb, planned?: GslbStatus): OverBudget | undefined {
     const { gslb } = requested;
-    // The served plan may be that of a deleted Gslb with the same name, whose hosts keep their room.
+    // The last plan may be that of a deleted Gslb with the same name, whose hosts keep their room.
     const status = planned ?? gslb.status ?? this.#parts.plans.get(objectKey(gslb.metadata))?.plan.status;
     return this.#options.admission?.check({ ...requested, status, stored: () => this.#currentRecords(gslb) });
   }
