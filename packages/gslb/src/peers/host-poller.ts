@@ -47,6 +47,8 @@ export interface HostPollerOptions extends PeerTimeouts {
   /** The peer's DNS servers, in order of preference. */
   readonly servers: () => readonly Endpoint[];
   readonly onServer: (server: Endpoint) => void;
+  /** Checks whether the peer still has the key. @returns the key to sign with */
+  readonly recheckKey: () => Promise<TsigKey | undefined>;
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
   readonly viewOf: (host: string, family: AddressFamily) => PeerView | undefined;
@@ -329,7 +331,10 @@ export class HostPoller {
       };
       const first = await dnsClient.query(question);
       const isRetried = first.state === "unreachable" && wasResponsive && this.#options.isNeeded();
-      const verdict = isRetried ? await dnsClient.query(question) : first;
+      // A peer that has lost the key still answers unsigned queries, so its hosts must not fail.
+      const isRejected = isRetried && key !== undefined && first.unverified === true;
+      const retry = isRejected ? { ...question, key: await this.#options.recheckKey() } : question;
+      const verdict = isRetried ? await dnsClient.query(retry) : first;
       if (verdict.state !== "answered") return verdict;
       if (type !== "TXT") onServer(verdict.server);
       this.#averageRecords += (recordCountOf(verdict) - this.#averageRecords) / averagedResponses;

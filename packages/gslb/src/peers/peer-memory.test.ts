@@ -37,6 +37,26 @@ for (const side of ["this cluster", "the peer"])
     assert.equal(harness.declaredHostsChanges.at(-1), true);
   });
 
+for (const requiresAuthentication of [false, true])
+  test(`the hosts of a polled peer that loses its key ${requiresAuthentication ? "fail if it is required" : "never fail"}`, async () => {
+    const { advance, peer, seen, hosts } = await openHeartbeatHarness("a peer with the key", {
+      memory: new PeerMemory(mebibyte),
+      hostCount: 30,
+      requiresAuthentication,
+    });
+    peer().publish(withTargets(hostNames(200), ["192.0.2.1"]));
+    await advance(2.2 * periodMs);
+    peer().keyring.replace([]);
+    const states = new Set<string>();
+    for (let elapsedMs = 0; elapsedMs < 2 * periodMs; elapsedMs += 100) {
+      await advance(100);
+      for (const host of hosts) states.add(seen(host));
+    }
+    if (requiresAuthentication)
+      assert.deepEqual(new Set(hosts.map(seen)), new Set(["unreachable 192.0.2.1"]));
+    else assert.deepEqual([...states], ["fresh 192.0.2.1"]);
+  });
+
 // 200 hosts are refused after the transfer, and 1,000 while they arrive.
 for (const count of [200, 1_000])
   test(`a peer with ${count} hosts over the limit is polled, rarely downloaded, and transferred once it fits`, async () => {

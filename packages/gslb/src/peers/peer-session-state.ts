@@ -202,8 +202,10 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         servesView: check.serial !== undefined,
         isAuthenticated: check.isAuthenticated,
       };
-      const hasLostKey = state.isAuthenticated && !check.isAuthenticated;
-      return input.isViewDropped || hasLostKey ? step(next, { do: "report declared hosts" }) : step(next);
+      // The current round signs its queries, so each of them would time out before it is retried without the key.
+      if (state.isAuthenticated && !check.isAuthenticated)
+        return step({ ...next, isReconfigured: true }, { do: "report declared hosts" }, { do: "poll now" });
+      return input.isViewDropped ? step(next, { do: "report declared hosts" }) : step(next);
     }
     case "unreachable": {
       const next = { ...afterFailure(state, atMs), servesView: false };

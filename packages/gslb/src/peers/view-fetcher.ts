@@ -68,6 +68,10 @@ export class ViewFetcher {
       busyQueues: options.busyQueues,
       servers: () => orderedServers(state()),
       nextOrder: () => recorder.nextOrder(),
+      recheckKey: async () => {
+        if (transfer.isAuthenticated) await checker.check();
+        return checker.requiresAuthentication ? transfer.key : transfer.sharedKey;
+      },
       hasReport: (host) => options.views.hasReport(host),
       viewOf: (host, family) => options.views.lastRecorded({ host, family, geoTag: options.geoTag }),
       namespaceOf: (host) => options.views.namespaceOf(host),
