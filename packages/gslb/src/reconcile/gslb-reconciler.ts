@@ -61,6 +61,8 @@ export interface ControllerParts {
 const sliceRetryMs = 5_000;
 /** The delay after it found no free slot in `ResolutionSlots`. */
 const slotRetryMs = 1_000;
+/** The delay before the budget is checked again for hosts that are served although the stored status refuses them. */
+const refusalRecheckMs = 30_000;
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
 interface AdmittedGslb extends ResolvedGslb {
@@ -273,6 +275,9 @@ export class GslbReconciler {
       }
       // The planned hosts now count as served and owned. Writing the status causes no reconcile that would record it.
       this.#checkBudget(requested, plan.status);
+      // If the leader goes on refusing them, the status does not change, so no event would withdraw them here.
+      if (!hasSameServers && (gslb.status?.overBudgetHosts ?? 0) > 0)
+        controller.enqueueAfter(key, refusalRecheckMs);
       yield;
       this.#claim({ gslb: { ...gslb, status: plan.status }, resolved });
     }

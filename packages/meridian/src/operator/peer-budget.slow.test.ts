@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
 import { eventType, findCondition, ingressType } from "@meridian/kube";
+import { createBackend, createGslb, createIngress } from "../testdata/demo-objects.ts";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
 
 const labels = (name: string, count: number) =>
@@ -142,6 +143,34 @@ test("a restart keeps the served hosts of a peer whose zone has become too large
   await setHosts("us", "app", 5);
   await fleet.pass(60_000);
   for (const tag of ["eu", "eu2"]) assert.deepEqual(served(tag, "app"), labels("app", 5));
+});
+
+test("a replica withdraws hosts that it admitted by itself while the leader goes on refusing them", async () => {
+  const settings = { MERIDIAN_BUDGET_MIB: "1", MERIDIAN_DELETION_GRACE_SECONDS: "1800" };
+  // A peer with the key would report the difference, which also causes a reconcile.
+  const { fleet, setHosts, served, restart } = await open({ us: "keyless", eu2: "replica" }, settings);
+  await fleet.addHost("eu", "old");
+  await setHosts("eu", "old", 30);
+  await restart("eu");
+  const { client } = fleet.clusters.get("eu")!;
+  const annotations = { "k8gb.io/exposed-ip-addresses": "192.0.2.1" };
+  const apply = (name: string) =>
+    fleet.complete(createGslb(client, name, { strategy: { type: "roundRobin" }, annotations }));
+  await fleet.complete(Promise.all([createBackend(client, "late"), createIngress(client, "late")]));
+  await setHosts("eu", "late", 30);
+  await apply("late");
+  await fleet.pass(5_000);
+  await fleet.complete(client.delete(gslbType, { namespace: "demo", name: "old" }));
+  await fleet.pass(5_000);
+  // The restarted leader does not know that the new object was served, so it gives the room to the older one.
+  fleet.kill("eu2");
+  await apply("old");
+  await fleet.start("eu2");
+  await fleet.pass(2_000);
+  assert.deepEqual([served("eu", "late"), served("eu2", "late")], [[], labels("late", 30)]);
+  await fleet.pass(45_000);
+  for (const tag of ["eu", "eu2"])
+    assert.deepEqual([served(tag, "old"), served(tag, "late")], [labels("old", 30), []]);
 });
 
 test("explain names a peer whose zone is too large to transfer", async () => {
