@@ -147,8 +147,8 @@ test("a restart keeps the served hosts of a peer whose zone has become too large
 
 test("a replica withdraws hosts that it admitted by itself while the leader goes on refusing them", async () => {
   const settings = { MERIDIAN_BUDGET_MIB: "1", MERIDIAN_DELETION_GRACE_SECONDS: "1800" };
-  // A peer with the key would report the difference, which also causes a reconcile.
-  const { fleet, setHosts, served, restart } = await open({ us: "keyless", eu2: "replica" }, settings);
+  // A Meridian peer would report the difference, which also causes a reconcile.
+  const { fleet, setHosts, served, restart } = await open({ us: "static", eu2: "replica" }, settings);
   await fleet.addHost("eu", "old");
   await setHosts("eu", "old", 30);
   await restart("eu");
