@@ -1,7 +1,6 @@
 import { objectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
+import type { AddressTest } from "../decide/address-preference.ts";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
-import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -17,6 +16,7 @@ import {
   type AddressCounts,
 } from "../resources/record-cost.ts";
 import { statusHosts } from "../names/status-hosts.ts";
+import { addressCountsOf, heldPerHost, withAddresses, type KnownAddresses } from "./address-limit.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
@@ -27,7 +27,7 @@ export interface OverBudget {
   readonly message: string;
   /** Removes the hosts, Services and health checks that do not fit. */
   readonly limit: (requested: Requested) => Requested;
-  readonly limitAddresses: (exposed: ExposedOutcome) => ExposedOutcome;
+  readonly limitAddresses: (exposed: ExposedOutcome, isUsable?: AddressTest) => ExposedOutcome;
 }
 
 interface Requested {
@@ -39,11 +39,6 @@ interface GslbRequest extends Requested {
   /** Lists the hosts and addresses that are already served. */
   readonly status: GslbStatus | undefined;
   readonly stored?: () => readonly DnsEndpointRecord[] | undefined;
-}
-
-interface KnownAddresses extends AddressCounts {
-  /** The distinct address sets of the hosts, if they do not all have the same. */
-  readonly sets?: readonly FamilyTargets[];
 }
 
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
@@ -100,7 +95,7 @@ export class GslbAdmission {
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addresses);
     const isAllHeld = newHosts.length === 0 && addresses.all <= addressesMax;
-    // `keptAddresses` prefers the addresses in the status and then IPv4, so refused IPv6 addresses must not count.
+    // `withAddresses` prefers the addresses in the status and then IPv4, so refused IPv6 addresses must not count.
     const heldCounts =
       addresses.all <= addressesMax
         ? addresses
@@ -150,8 +145,8 @@ export class GslbAdmission {
         };
         return withHosts(limited, keptHosts);
       },
-      limitAddresses: (all) =>
-        withAddresses(all, { hosts: keptHosts, preferred: heldAddresses, count: addressesMax }),
+      limitAddresses: (all, isUsable = () => true) =>
+        withAddresses(all, { hosts: keptHosts, preferred: heldAddresses, isUsable, count: addressesMax }),
     };
   }
 
@@ -222,62 +217,4 @@ function withHosts({ gslb, resolved }: Requested, hosts: ReadonlySet<string>): R
     };
   const status = gslb.status && { ...gslb.status, servers: gslb.status.servers?.filter(isKept) ?? [] };
   return { gslb: { ...gslb, ...(status && { status }) }, resolved };
-}
-
-function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
-  let ipv6 = targets?.AAAA.length ?? 0;
-  let all = (targets?.A.length ?? 0) + ipv6;
-  for (const own of hosts?.values() ?? []) {
-    const counts = addressCountsOf(own);
-    [all, ipv6] = [Math.max(all, counts.all), Math.max(ipv6, counts.ipv6)];
-  }
-  return { all, ipv6 };
-}
-
-/** The most addresses that one host is served with. A status lists those of all hosts together. */
-function heldPerHost(inStatus: readonly string[], { sets }: KnownAddresses): number {
-  if (sets === undefined) return inStatus.length;
-  const held = new Set(inStatus);
-  const countOf = ({ A, AAAA }: FamilyTargets): number =>
-    [...A, ...AAAA].filter((address) => held.has(address)).length;
-  return sets.reduce((most, set) => Math.max(most, countOf(set)), 0);
-}
-
-interface AddressLimit {
-  readonly hosts: ReadonlySet<string>;
-  /** The addresses that are already served. */
-  readonly preferred: readonly string[];
-  readonly count: number;
-}
-
-/** Leaves only the given hosts, with `count` addresses each. */
-function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): ExposedOutcome {
-  const { targets, hosts } = exposed;
-  // The hosts of one Gateway share their addresses.
-  const limited = new Map<ExposedOutcome, ExposedOutcome>();
-  const byHost = [...(hosts ?? [])]
-    .filter(([host]) => limit.hosts.has(canonicalName(host)))
-    .map(([host, own]) => [host, getOrInsert(limited, own, () => withAddresses(own, limit))] as const);
-  return {
-    ...exposed,
-    ...(targets && { targets: keptAddresses(targets, limit) }),
-    ...(hosts && { hosts: new Map(byHost) }),
-  };
-}
-
-/**
- * Keeps the served addresses, and then adds to the family that has fewer. Beyond `includedAddresses` of each, IPv4 comes first,
- * because it costs less.
- */
-function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
-  const preferred = new Set(limit.preferred);
-  const rank = (family: readonly string[]): readonly { address: string; place: number }[] =>
-    [...new Set([...family.filter((address) => preferred.has(address)), ...family])].map((address, at) => ({
-      address,
-      place: preferred.has(address) ? -1 : Math.min(at, includedAddresses),
-    }));
-  const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
-  const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));
-  const isKept = (address: string): boolean => kept.has(address);
-  return { A: A.filter(isKept), AAAA: AAAA.filter(isKept) };
 }

@@ -5,6 +5,7 @@ import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { fairShare } from "../resources/fair-share.ts";
 import { statusHosts } from "../names/status-hosts.ts";
 import type { Steps } from "../tasks/steps.ts";
+import { inOrderOfPreference, usabilityTest, type AddressTest } from "./address-preference.ts";
 import type { GslbSnapshot, Server } from "./gslb-snapshot.ts";
 import type { RefusedHost } from "./host-plan.ts";
 
@@ -22,8 +23,6 @@ interface ValidHost {
   readonly exposed: FamilyTargets;
 }
 
-type AddressTest = (address: string) => boolean;
-
 export interface HostAddresses {
   readonly addresses: (host: string) => FamilyTargets;
   /** Set if the Gslb has an address filter. */
@@ -39,7 +38,7 @@ export interface AdmittedHosts {
 export function* admitHosts(
   servers: readonly Server[],
   snapshot: GslbSnapshot,
-  { addresses, passesFilter = () => true }: HostAddresses,
+  { addresses, passesFilter }: HostAddresses,
 ): Steps<AdmittedHosts> {
   const valid: ValidHost[] = [];
   const refused: RefusedHost[] = [];
@@ -65,7 +64,7 @@ export function* admitHosts(
   }
   if (valid.reduce((sum, { exposed }) => sum + countOf(exposed), 0) <= localRecordsMax)
     return { accepted: valid, refused };
-  const limited = yield* withinRecordLimit(valid, snapshot, passesFilter);
+  const limited = yield* withinRecordLimit(valid, snapshot, usabilityTest(servers, passesFilter));
   return { accepted: limited.accepted, refused: [...refused, ...limited.refused] };
 }
 
@@ -73,7 +72,7 @@ export function* admitHosts(
 function* withinRecordLimit(
   valid: readonly ValidHost[],
   { gslb }: GslbSnapshot,
-  passesFilter: AddressTest,
+  isUsable: AddressTest,
 ): Steps<AdmittedHosts> {
   const inStatus = statusHosts(gslb.status);
   const served = new Set(valid.filter(({ server }) => inStatus.has(canonicalName(server.host))));
@@ -90,7 +89,7 @@ function* withinRecordLimit(
     if (served.has(each) && count > addressesMax) {
       const message = `the served hosts use only ${addressesMax} of ${count} addresses, because ${recordsRemedy}`;
       if (truncated.size === 0) refused.unshift({ host, reason: "TooManyRecords", message });
-      const truncate = (): FamilyTargets => firstAddresses(each.exposed, addressesMax, passesFilter);
+      const truncate = (): FamilyTargets => firstAddresses(each.exposed, addressesMax, isUsable);
       accepted.push({ ...each, exposed: getOrInsert(truncated, each.exposed, truncate) });
     } else if (served.has(each) || count <= freeRecords) {
       if (!served.has(each)) freeRecords -= count;
@@ -104,16 +103,10 @@ function* withinRecordLimit(
   return { accepted, refused };
 }
 
-/**
- * The larger family loses addresses first, and neither loses its last one. Those that pass the address filter are preferred,
- * and otherwise text order decides, so that all replicas keep the same ones.
- */
-function firstAddresses({ A, AAAA }: FamilyTargets, count: number, passesFilter: AddressTest): FamilyTargets {
-  const first = (addresses: readonly string[], length: number): readonly string[] => {
-    const sorted = addresses.toSorted();
-    const ranked = new Set([...sorted.filter(passesFilter), ...sorted]);
-    return [...ranked].slice(0, Math.max(1, length));
-  };
+/** The larger family loses addresses first, and neither loses its last one. They are sorted, so that all replicas keep the same. */
+function firstAddresses({ A, AAAA }: FamilyTargets, count: number, isUsable: AddressTest): FamilyTargets {
+  const first = (addresses: readonly string[], length: number): readonly string[] =>
+    inOrderOfPreference(addresses.toSorted(), isUsable).slice(0, Math.max(1, length));
   const ipv4 = first(A, Math.max(Math.ceil(count / 2), count - AAAA.length));
   return { A: ipv4, AAAA: first(AAAA, count - ipv4.length) };
 }

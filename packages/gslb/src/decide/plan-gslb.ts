@@ -3,12 +3,14 @@ import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { addressTest } from "../policy/address-filter.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
+import type { InheritedSettings } from "../policy/policy-setting.ts";
 import { settingsOf } from "../policy/published-policy.ts";
 import { isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbServer, GslbStatus } from "../resources/gslb.ts";
 import { hostServicesMax, lastAddresses } from "../resources/status-limits.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { usabilityTest, type AddressTest } from "./address-preference.ts";
 import { admitHosts } from "./admit-hosts.ts";
 import { storedSettings } from "./answer-labels.ts";
 import { answeredPicks, weightsOf } from "./answer-shares.ts";
@@ -70,7 +72,7 @@ export function* planInSteps(
   { onHost, shared = new SharedValues() }: PlanOptions,
 ): Steps<GslbPlan> {
   const { gslb, reference, now } = snapshot;
-  const inherited = { ...storedSettings(snapshot.stored), defaultAddressFilter: snapshot.addressFilter };
+  const inherited = inheritedSettings(snapshot);
   const policy = parseGslbPolicy(gslb, snapshot.geoTags, inherited);
   const settings =
     policy.policy === undefined ? annotatedSettings(gslb, inherited) : settingsOf(policy.policy);
@@ -304,6 +306,18 @@ function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
 
 function exposedOf({ exposed }: GslbSnapshot, host: string): ExposedOutcome {
   return exposed.hosts?.get(host) ?? exposed;
+}
+
+function inheritedSettings({ stored, addressFilter }: GslbSnapshot): InheritedSettings {
+  return { ...storedSettings(stored), defaultAddressFilter: addressFilter };
+}
+
+/** Tests whether a plan for this snapshot could serve an address. */
+export function usableAddresses(snapshot: GslbSnapshot): AddressTest {
+  const { gslb, reference } = snapshot;
+  const { addressFilter } = annotatedSettings(gslb, inheritedSettings(snapshot));
+  const servers = reference.kind === "resolved" ? reference.servers : [];
+  return usabilityTest(servers, addressFilter && addressTest(addressFilter));
 }
 
 /** This cluster's addresses for each host. The status holds the last known ones only while all hosts share them. */

@@ -6,7 +6,7 @@ import { comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { storedHosts } from "../decide/host-records.ts";
-import { planInSteps, type PlanOptions } from "../decide/plan-gslb.ts";
+import { planInSteps, usableAddresses, type PlanOptions } from "../decide/plan-gslb.ts";
 import type { EmbeddedIngressController } from "../ingresses/embedded-ingress-controller.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
@@ -325,7 +325,7 @@ export class GslbReconciler {
     return {
       ...snapshot,
       overBudget: overBudget.message,
-      exposed: overBudget.limitAddresses(snapshot.exposed),
+      exposed: overBudget.limitAddresses(snapshot.exposed, usableAddresses(snapshot)),
     };
   }
 

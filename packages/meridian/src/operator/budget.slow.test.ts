@@ -162,6 +162,22 @@ test("more addresses cannot take served hosts past the budget", async () => {
   assert.ok(answer("app59").includes("192.0.2.1"));
 });
 
+for (const [name, annotations] of [
+  ["an address filter", { "meridian/address-filter": "192.0.2.0/24" }],
+  ["internal answers", { "meridian/internal-answers": "true" }],
+] as const)
+  test(`a Gslb over the budget with ${name} keeps an address that all clients can use`, async () => {
+    const { cluster, settle, answer, setHosts } = await open({ MERIDIAN_INTERNAL_NETWORKS: "10.0.0.0/8" });
+    const expose = (addresses: string) => {
+      const metadata = { annotations: { ...annotations, "k8gb.io/exposed-ip-addresses": addresses } };
+      return settle(cluster().client.patch(gslbType, ref("app"), { type: "merge", body: { metadata } }));
+    };
+    await expose("10.0.0.1,10.0.0.2,10.0.0.3,192.0.2.1");
+    await setHosts("app", 500);
+    await expose("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,192.0.2.2");
+    assert.deepEqual(answer("app"), ["192.0.2.2"]);
+  });
+
 test("DNSEndpoints are served oldest first up to the budget, and the same ones after a restart", async () => {
   const { fleet, cluster, settle, answer, refused, createRecords } = await open();
   await createRecords("z", 400);

@@ -1,0 +1,80 @@
+/* Counts the addresses of a Gslb, and limits those of one that exceeds the budget. */
+
+import { getOrInsert } from "@meridian/runtime/internal";
+import { inOrderOfPreference, type AddressTest } from "../decide/address-preference.ts";
+import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
+import type { FamilyTargets } from "../names/address-family.ts";
+import { canonicalName } from "../names/dns-name.ts";
+import { includedAddresses, type AddressCounts } from "../resources/record-cost.ts";
+
+export interface KnownAddresses extends AddressCounts {
+  /** The distinct address sets of the hosts, if they do not all have the same. */
+  readonly sets?: readonly FamilyTargets[];
+}
+
+export function addressCountsOf({ targets, hosts }: ExposedOutcome): AddressCounts {
+  let ipv6 = targets?.AAAA.length ?? 0;
+  let all = (targets?.A.length ?? 0) + ipv6;
+  for (const own of hosts?.values() ?? []) {
+    const counts = addressCountsOf(own);
+    [all, ipv6] = [Math.max(all, counts.all), Math.max(ipv6, counts.ipv6)];
+  }
+  return { all, ipv6 };
+}
+
+/** The most addresses that one host is served with. A status lists those of all hosts together. */
+export function heldPerHost(inStatus: readonly string[], { sets }: KnownAddresses): number {
+  if (sets === undefined) return inStatus.length;
+  const held = new Set(inStatus);
+  const countOf = ({ A, AAAA }: FamilyTargets): number =>
+    [...A, ...AAAA].filter((address) => held.has(address)).length;
+  return sets.reduce((most, set) => Math.max(most, countOf(set)), 0);
+}
+
+interface AddressLimit {
+  readonly hosts: ReadonlySet<string>;
+  /** The addresses that are already served. */
+  readonly preferred: readonly string[];
+  readonly isUsable: AddressTest;
+  readonly count: number;
+}
+
+/** Leaves only the given hosts, with `count` addresses each. */
+export function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): ExposedOutcome {
+  const { targets, hosts } = exposed;
+  // The hosts of one Gateway share their addresses.
+  const limited = new Map<ExposedOutcome, ExposedOutcome>();
+  const byHost = [...(hosts ?? [])]
+    .filter(([host]) => limit.hosts.has(canonicalName(host)))
+    .map(([host, own]) => [host, getOrInsert(limited, own, () => withAddresses(own, limit))] as const);
+  return {
+    ...exposed,
+    ...(targets && { targets: keptAddresses(targets, limit) }),
+    ...(hosts && { hosts: new Map(byHost) }),
+  };
+}
+
+/**
+ * Keeps the served addresses that are usable, and then adds to the family that has fewer. Beyond `includedAddresses` of each,
+ * IPv4 comes first, because it costs less. Unusable addresses get the room that is left.
+ */
+function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
+  if (A.length + AAAA.length <= limit.count) return { A, AAAA };
+  const served = new Set(limit.preferred);
+  const servedFirst = (addresses: readonly string[]): readonly string[] => [
+    ...new Set([...addresses.filter((address) => served.has(address)), ...addresses]),
+  ];
+  const placeOf = (address: string, at: number): number => {
+    if (!limit.isUsable(address)) return includedAddresses + (served.has(address) ? 1 : 2);
+    return served.has(address) ? -1 : Math.min(at, includedAddresses);
+  };
+  const rank = (family: readonly string[]): readonly { address: string; place: number }[] =>
+    servedFirst(inOrderOfPreference(servedFirst(family), limit.isUsable)).map((address, at) => ({
+      address,
+      place: placeOf(address, at),
+    }));
+  const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
+  const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));
+  const isKept = (address: string): boolean => kept.has(address);
+  return { A: A.filter(isKept), AAAA: AAAA.filter(isKept) };
+}
