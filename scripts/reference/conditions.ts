@@ -645,7 +645,7 @@ const zoneConditions: readonly Condition[] = [
       [
         "PeerTooLarge",
         "False",
-        "A peer's zone exceeds the memory limit per peer, or another limit that the log names. Known hosts still fail over, but hosts that only this peer has are not discovered, and its policies and ACME challenges are not read.",
+        "A peer's zone exceeds the memory limit per peer, or another limit that the log names. Known hosts still fail over, but new hosts that only this peer has are not discovered, its policies are not compared, and its ACME challenges are not read.",
         "Raise the operator's memory limit or `MERIDIAN_BUDGET_PEER_MIB`, or remove hosts from the peer.",
       ],
       [

@@ -49,9 +49,9 @@ export class FleetOwners implements HostOwners {
     if (holder !== undefined) namespaces.set(geoTag, parseObjectKey(holder).namespace ?? "");
     const declaring = peers
       .sessions(zoneOf(host, zones()) ?? "")
-      .filter(({ transferredView }) => transferredView.declares(host));
+      .filter(({ declaredHosts }) => declaredHosts.has(host));
     for (const session of declaring) {
-      const namespace = publishedNamespace(session.transferredView.policyText(host) ?? "");
+      const namespace = publishedNamespace(session.declaredHosts.policyText(host) ?? "");
       if (namespace !== undefined) namespaces.set(session.geoTag, namespace);
     }
     return holder !== undefined || declaring.length > 0 || peerOnlyHosts.has(host) ? namespaces : undefined;
@@ -71,7 +71,7 @@ export class FleetOwners implements HostOwners {
     const { claims, peerOnlyHosts, peers, zones } = this.#options;
     const declared = zones()
       .flatMap((zone) => peers.sessions(zone))
-      .flatMap(({ transferredView }) => [...transferredView.hosts()]);
+      .flatMap(({ declaredHosts }) => declaredHosts.hosts());
     const byParent = new Map<string, string[]>();
     let wildcardLengthMax = 0;
     for (const host of new Set([...claims.hosts, ...peerOnlyHosts.hosts, ...declared])) {

@@ -51,6 +51,8 @@ export interface HostPollerOptions extends PeerTimeouts {
   readonly recheckKey: () => Promise<TsigKey | undefined>;
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
+  /** Called once both queries for a host are answered. */
+  readonly pollDeclaration: (host: string) => Promise<void>;
   readonly viewOf: (host: string, family: AddressFamily) => PeerView | undefined;
   readonly namespaceOf: (host: string) => string;
   /** Whether the host is still tracked. It can be removed while its query is queued. */
@@ -313,7 +315,7 @@ export class HostPoller {
 
   #query(host: string, key: TsigKey | undefined): HostQuery {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
-    const { zone, hasReport, viewOf } = this.#options;
+    const { zone, hasReport, viewOf, pollDeclaration } = this.#options;
     const order = nextOrder();
     const endpoints = servers();
     const sentAtMs = (this.#lastSentAtMs = clock.monotonicMs());
@@ -351,7 +353,11 @@ export class HostPoller {
       order,
       key,
       isResponsive: a.then((isAnswered) => this.#trackResult(isAnswered, { order, sentAtMs })),
-      isComplete: Promise.all([a, aaaa]).then((both) => both.every(Boolean)),
+      isComplete: Promise.all([a, aaaa]).then(async (both) => {
+        const isComplete = both.every(Boolean);
+        if (isComplete) await pollDeclaration(host);
+        return isComplete;
+      }),
     };
     this.#latest.delete(host);
     if (this.#runningCalls.size > 0) this.#latest.set(host, pending);

@@ -37,7 +37,7 @@ export interface PeerSessionState {
   /** Whether the last serial check found a view. A k8gb peer has none, and neither has a peer that is starting. */
   readonly servesView: boolean;
   /** Whether the peer authenticated at the last "not transferable" check. A timeout does not change it. */
-  readonly isAuthenticated: boolean;
+  readonly isPolledWithKey: boolean;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
   readonly polledSerial: number | undefined;
   /** Whether the latest fetch mode other than `undecided` was `polling`. */
@@ -119,7 +119,7 @@ export const initialPeerSessionState: PeerSessionState = {
   isReconfigured: false,
   hasSignedNotify: false,
   servesView: false,
-  isAuthenticated: false,
+  isPolledWithKey: false,
   polledSerial: undefined,
   wasPolled: false,
 };
@@ -131,8 +131,8 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       return step({ ...state, servers: input.servers, isReconfigured: true }, { do: "poll now" });
     case "key changed": {
       const fetch = input.hasKey || state.fetch.mode === "undecided" ? state.fetch : undecided;
-      const isAuthenticated = input.hasKey && state.isAuthenticated;
-      return step({ ...state, fetch, isAuthenticated, isReconfigured: true }, { do: "poll now" });
+      const isPolledWithKey = input.hasKey && state.isPolledWithKey;
+      return step({ ...state, fetch, isPolledWithKey, isReconfigured: true }, { do: "poll now" });
     }
     case "poll started": {
       const next = { ...clearHostsFailed(state), isReconfigured: false };
@@ -200,10 +200,10 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         fetch: state.fetch.mode === "polling" ? state.fetch : undecided,
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
-        isAuthenticated: check.isAuthenticated,
+        isPolledWithKey: check.isAuthenticated,
       };
       // The current round signs its queries, so each of them would time out before it is retried without the key.
-      if (state.isAuthenticated && !check.isAuthenticated)
+      if (state.isPolledWithKey && !check.isAuthenticated)
         return step({ ...next, isReconfigured: true }, { do: "report declared hosts" }, { do: "poll now" });
       return input.isViewDropped ? step(next, { do: "report declared hosts" }) : step(next);
     }

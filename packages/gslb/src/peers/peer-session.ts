@@ -2,6 +2,7 @@ import type { DnsClient, TsigKey } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { DeclaredHosts } from "./declared-hosts.ts";
 import type { ThrottledNotify } from "./notify-throttle.ts";
 import type { Absence, HeartbeatReport } from "./peer-monitor-state.ts";
 import { PeerMonitor } from "./peer-monitor.ts";
@@ -53,6 +54,7 @@ export class PeerSession {
   readonly geoTag: string;
   /** Resolves once the view has been transferred or found not to be transferable, or the session is closed. */
   readonly synced: Promise<void>;
+  readonly declaredHosts: DeclaredHosts;
   readonly #options: PeerSessionOptions;
   readonly #tasks: TaskScope;
   readonly #log: PeerSessionLog;
@@ -105,7 +107,8 @@ export class PeerSession {
       onSynced: this.#resolveSynced,
     };
     const checker = (this.#checker = new SerialChecker(context));
-    this.#fetcher = new ViewFetcher(context, checker);
+    this.declaredHosts = new DeclaredHosts(context);
+    this.#fetcher = new ViewFetcher(context, checker, this.declaredHosts);
     this.#monitor = PeerMonitor.open(context, { checker, fetcher: this.#fetcher });
   }
 
@@ -209,9 +212,9 @@ export class PeerSession {
    * A peer that is starting, or whose transfers fail, is polled too, but may still declare hosts.
    */
   get areDeclaredHostsKnown(): boolean {
-    const { fetch, isAuthenticated } = this.#state;
+    const { fetch, isPolledWithKey } = this.#state;
     if (this.#transfer.view.serial !== undefined) return true;
-    return fetch.mode === "polling" && fetch.isServing === true && !isAuthenticated;
+    return fetch.mode === "polling" && fetch.isServing === true && !isPolledWithKey;
   }
 
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */
@@ -263,6 +266,7 @@ export class PeerSession {
     const { state, effects } = peerSessionStep(previous, input);
     this.#state = state;
     this.#log.logReachability(state, input);
+    if (state.fetch.mode === "transfer" || !state.isPolledWithKey) this.declaredHosts.clear();
     for (const effect of effects) this.#perform(effect);
     if (isReachable(state.reachability) !== isReachable(previous.reachability))
       this.#options.onEvent?.("reachabilityChange");

@@ -3,6 +3,7 @@ import { recordCountText } from "../decide/peer-view.ts";
 import { addressFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { ChangePoller } from "./change-poller.ts";
+import type { DeclaredHosts } from "./declared-hosts.ts";
 import { HostPoller } from "./host-poller.ts";
 import { NotifyThrottle, type ThrottledNotify } from "./notify-throttle.ts";
 import { noAddressReason, orderedServers } from "./peer-session-state.ts";
@@ -44,6 +45,7 @@ interface SerialPoll {
 export class ViewFetcher {
   readonly #context: SessionContext;
   readonly #checker: SerialChecker;
+  readonly #declaredHosts: DeclaredHosts;
   readonly #poller: HostPoller;
   readonly #changes: ChangePoller;
   readonly #notifyThrottle: NotifyThrottle;
@@ -52,12 +54,13 @@ export class ViewFetcher {
   readonly #newHosts = new Set<string>();
   #serialPoll: SerialPoll | undefined;
 
-  constructor(context: SessionContext, checker: SerialChecker) {
+  constructor(context: SessionContext, checker: SerialChecker, declaredHosts: DeclaredHosts) {
     const { runtime, options, tasks, dnsClient, transfer, recorder, state, dispatch } = context;
     const { zone, deadlineMs, periodMs } = options;
     const { clock } = runtime;
     this.#context = context;
     this.#checker = checker;
+    this.#declaredHosts = declaredHosts;
     this.#poller = new HostPoller({
       zone,
       dnsClient,
@@ -73,6 +76,7 @@ export class ViewFetcher {
         return checker.requiresAuthentication ? transfer.key : transfer.sharedKey;
       },
       hasReport: (host) => options.views.hasReport(host),
+      pollDeclaration: (host) => declaredHosts.poll(host),
       viewOf: (host, family) => options.views.lastRecorded({ host, family, geoTag: options.geoTag }),
       namespaceOf: (host) => options.views.namespaceOf(host),
       isTracked: (host) => options.views.has(host),
@@ -207,6 +211,7 @@ export class ViewFetcher {
     if (!isReconfigured && !checker.canTransfer && hosts.length === 0) checker.checkInBackground();
     if (checker.isAwaitingAuthentication) return;
     options.onEvent?.("hostPoll");
+    this.#declaredHosts.prune();
     this.#poller.startRound(hosts, startMs, transfer.sharedKey);
     if (isReconfigured || !wasPolling) await this.#queryAllHosts();
   }

@@ -45,8 +45,8 @@ export class PeerDeclarations {
     const served = zones();
     const declared = new Set<string>();
     let skipped = 0;
-    // Copied, because a transfer may change a view between two steps.
-    for (const hosts of peers.sessions(zone).map(({ transferredView }) => [...transferredView.hosts()]))
+    // Copied at once, because a transfer may change a view between two steps.
+    for (const hosts of peers.sessions(zone).map(({ declaredHosts }) => declaredHosts.hosts()))
       for (const host of hosts) {
         if (declared.has(host) || !isWanted(host)) {
           if (++skipped % skippedPerStep === 0) yield;
@@ -60,12 +60,12 @@ export class PeerDeclarations {
   }
 
   declaredAmong(zone: string, hosts: readonly string[]): readonly string[] {
-    const views = this.#options.peers.sessions(zone).map(({ transferredView }) => transferredView);
-    return hosts.filter((host) => views.some((view) => view.declares(host)));
+    const sessions = this.#options.peers.sessions(zone);
+    return hosts.filter((host) => sessions.some(({ declaredHosts }) => declaredHosts.has(host)));
   }
 
   declares(zone: string, host: string): boolean {
-    return this.#options.peers.sessions(zone).some(({ transferredView }) => transferredView.declares(host));
+    return this.#options.peers.sessions(zone).some(({ declaredHosts }) => declaredHosts.has(host));
   }
 
   /**
@@ -75,7 +75,7 @@ export class PeerDeclarations {
   policies(zone: string): (host: string) => PublishedPolicy | undefined {
     const sessions = this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
     return (host) => {
-      const views = sessions.map(({ transferredView }) => transferredView);
+      const views = sessions.map(({ declaredHosts }) => declaredHosts);
       const policy = views.map((view) => view.policy(host)).find((each) => each !== undefined);
       const text = views.map((view) => view.policyText(host) ?? "").find(hasSafeguards);
       if (text === undefined) return policy;
@@ -84,9 +84,11 @@ export class PeerDeclarations {
     };
   }
 
-  /** Whether every peer has reported its declared hosts, or is unable to. */
-  areKnown(zone: string): boolean {
-    return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
+  /** The hosts that a peer may still declare, because it has neither been transferred since startup nor polled for them. */
+  unconfirmedAmong(zone: string, hosts: ReadonlySet<string>): readonly string[] {
+    const unknown = this.#options.peers.sessions(zone).filter((session) => !session.areDeclaredHostsKnown);
+    if (unknown.length === 0) return [];
+    return [...hosts].filter((host) => unknown.some(({ declaredHosts }) => !declaredHosts.isPolled(host)));
   }
 
   /** Records events on the ZoneDelegation when its peer-only hosts, or their unsupported policies, change. */
@@ -121,9 +123,9 @@ export class PeerDeclarations {
   *#unsupportedText(zone: string, hosts: readonly string[]): Steps<string | undefined> {
     // Thousands of hosts share a few policies.
     const settings = new Map<string, string | undefined>();
-    for (const { geoTag, transferredView } of this.#options.peers.sessions(zone)) {
+    for (const { geoTag, declaredHosts } of this.#options.peers.sessions(zone)) {
       const settingOf = (host: string): string | undefined => {
-        const text = transferredView.policyText(host) ?? "";
+        const text = declaredHosts.policyText(host) ?? "";
         if (!settings.has(text)) settings.set(text, unsupportedSetting(text));
         return settings.get(text);
       };

@@ -100,8 +100,7 @@ export class PeerOnlySync {
     const isCounted = (host: string): boolean => isPeerOnly(host) || hosts.isLeaving(host);
     const wasServed = isServed();
     const served = new Set(hosts.ofZone(zone));
-    // A peer whose view has not been transferred since startup may still declare a served host.
-    const unconfirmed = wasServed && !declarations.areKnown(zone) ? served : [];
+    const unconfirmed = wasServed ? declarations.unconfirmedAmong(zone, served) : [];
     const declared = wasServed
       ? yield* declarations.hosts(zone, (host) => served.has(host) || isCounted(host))
       : new Set<string>();

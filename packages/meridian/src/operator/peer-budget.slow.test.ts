@@ -145,6 +145,82 @@ test("a restart keeps the served hosts of a peer whose zone has become too large
   for (const tag of ["eu", "eu2"]) assert.deepEqual(served(tag, "app"), labels("app", 5));
 });
 
+/** Both clusters have `both`, and only us has `solo`. Then us grows too large, so that eu has an outdated transfer and eu2 none. */
+async function openWithOversizedPeer() {
+  const opened = await open({ eu2: "replica" }, { MERIDIAN_BUDGET_PEER_MIB: "1" });
+  const { fleet, setHosts, restart } = opened;
+  for (const tag of ["eu", "us"]) await fleet.addHost(tag, "both");
+  await fleet.addHost("us", "solo");
+  await fleet.pass(20_000);
+  await setHosts("us", "app", 300);
+  await restart("eu2");
+  const { operator } = fleet.clusters.get("eu")!;
+  assert.match(JSON.stringify(operator.explain(`app7.${zone}`)), /PeerTooLarge/);
+  return {
+    ...opened,
+    deleteGslb: async (tag: string, name: string) => {
+      await fleet.complete(fleet.clusters.get(tag)!.client.delete(gslbType, { namespace: "demo", name }));
+      await fleet.pass(5_000);
+    },
+    /** What eu and eu2 answer. */
+    answers: (label: string) =>
+      ["eu", "eu2"].map((tag) => {
+        const sets = fleet.clusters.get(tag)!.authority.zone(zone)!.recordSetsOf(`${label}.${zone}`);
+        return fleet.answer(tag, label) || (sets.length > 0 ? "NODATA" : "NXDOMAIN");
+      }),
+  };
+}
+
+test("a host that only an oversized peer still has stays served by every replica, also after restarts", async () => {
+  const { deleteGslb, answers, restart } = await openWithOversizedPeer();
+  await deleteGslb("eu", "both");
+  assert.deepEqual(answers("both"), ["us", "us"]);
+  for (const tag of ["eu", "eu2"]) await restart(tag);
+  assert.deepEqual(answers("both"), ["us", "us"]);
+});
+
+test("every replica withdraws a host that an oversized peer deletes, unless it is recreated within 5 minutes", async () => {
+  const { fleet, deleteGslb, answers } = await openWithOversizedPeer();
+  await deleteGslb("eu", "both");
+  for (const name of ["solo", "both"]) await deleteGslb("us", name);
+  await fleet.pass(240_000);
+  assert.deepEqual([...answers("solo"), ...answers("both")], Array(4).fill("NODATA"));
+  const annotations = { "k8gb.io/exposed-ip-addresses": "192.0.2.2" };
+  const { client } = fleet.clusters.get("us")!;
+  await fleet.complete(createGslb(client, "both", { strategy: { type: "roundRobin" }, annotations }));
+  await fleet.pass(180_000);
+  assert.deepEqual([...answers("solo"), ...answers("both")], ["NXDOMAIN", "NXDOMAIN", "us", "us"]);
+});
+
+test("every replica follows the policy of a host that only an oversized peer has", async () => {
+  const { fleet } = await openWithOversizedPeer();
+  const body = { spec: { strategy: { dnsTtlSeconds: 77 } } };
+  const { client } = fleet.clusters.get("us")!;
+  await fleet.complete(client.patch(gslbType, { namespace: "demo", name: "solo" }, { type: "merge", body }));
+  await fleet.pass(5_000);
+  for (const tag of ["eu", "eu2"])
+    assert.equal(fleet.clusters.get(tag)!.authority.zone(zone)!.recordSetsOf(`solo.${zone}`)[0]?.ttl, 77);
+});
+
+test("an oversized peer's wildcard does not declare the hosts below it", async () => {
+  const { fleet, deleteGslb } = await openWithOversizedPeer();
+  for (const [tag, label] of [
+    ["us", "*.apps"],
+    ["eu", "shop.apps"],
+  ] as const) {
+    const defaultBackend = { service: { name: "both", port: { number: 80 } } };
+    const body = { spec: { defaultBackend, rules: [{ host: `${label}.${zone}` }] } };
+    const { client } = fleet.clusters.get(tag)!;
+    await fleet.complete(
+      client.patch(ingressType, { namespace: "demo", name: "both" }, { type: "merge", body }),
+    );
+  }
+  await fleet.pass(60_000);
+  await deleteGslb("eu", "both");
+  for (const tag of ["eu", "eu2"])
+    assert.deepEqual(fleet.clusters.get(tag)!.authority.zone(zone)!.recordSetsOf(`shop.apps.${zone}`), []);
+});
+
 test("a replica withdraws hosts that it admitted by itself while the leader goes on refusing them", async () => {
   const settings = { MERIDIAN_BUDGET_MIB: "1", MERIDIAN_DELETION_GRACE_SECONDS: "1800" };
   // A Meridian peer would report the difference, which also causes a reconcile.
