@@ -55,7 +55,9 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   });
   const requested = canonicalName(request.name);
   const subject = requested === host ? host : `${requested} (wildcard ${host})`;
-  const common = { host, ...hostHeadline(subject, explanations), clusters };
+  const { answer, reason, ...headline } = hostHeadline(subject, explanations);
+  const refusal = requested === host ? undefined : refusalBehindWildcard(requested, facts);
+  const common = { host, answer, reason: refusal ? `${reason}; ${refusal}` : reason, ...headline, clusters };
   const ignored = facts.flatMap((cluster) =>
     cluster.state === "reachable" ? ignoredGslbProblems(cluster, host) : [],
   );
@@ -101,6 +103,12 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     answer: `the current answer for ${subject} is unknown, because ${listedAre(stale)} stale${staleAdvice(facts)}`,
     reason: `last known: ${common.answer} (${common.reason})`,
   };
+}
+
+/** A refused host is not tracked, so it looks like any other name that the wildcard covers. */
+function refusalBehindWildcard(name: string, facts: readonly ClusterFacts[]): string | undefined {
+  const hint = overBudgetHint(facts.flatMap(({ published }) => published?.overBudget ?? []));
+  return hint && `if ${name} should have an answer of its own, ${hint}`;
 }
 
 /** Why the host is unknown, if every cluster is reachable and gives the same reason. */

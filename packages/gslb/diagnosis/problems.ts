@@ -193,7 +193,7 @@ function removalProblems(removed: readonly RemovedHosts[]): readonly Problem[] {
       reason: "HostRemoved",
       message: `${hostCount === 1 ? `${hosts[0]} is` : `${counted(hostCount, "host")} are`} no longer served`,
       remedy:
-        "If that was a mistake, apply the manifests again. This warning ends an hour after the removal.",
+        "If a deletion was a mistake, apply the manifests again. If nothing was deleted, check the memory budget and the peer key. This warning ends an hour after the removal.",
       since: removed.at(-1)!.at,
       hosts,
       hostCount,
