@@ -18,6 +18,8 @@ export interface Demand {
   readonly heldBytes: number;
   /** Set if Services were added to the served hosts: `heldBytes` with only the Services in the Gslb's status. */
   readonly previousBytes?: number;
+  /** Set if the status lists no Services at all, as during an outage of the proxy. They may not be new, so only the total limits them. */
+  readonly isRecovering?: boolean;
   /**
    * Set if Services or settings take the served hosts to over `heldCeiling` times what they need alone. It is their size without
    * health checks, or 0 if that is still too much.
@@ -157,15 +159,21 @@ function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): Reado
  */
 function refusedServices(demands: readonly Demand[], ceilingBytes: number): Map<Demand, number> {
   const refused = new Map<Demand, number>();
-  const growing = demands.filter(({ previousBytes }) => previousBytes !== undefined);
+  const growing = demands.filter(hasNewServices);
   if (growing.length === 0) return refused;
-  const used = sumByNamespace(demands, ({ heldBytes, previousBytes = heldBytes }) => previousBytes);
+  const used = sumByNamespace(demands, (each) =>
+    hasNewServices(each) ? each.previousBytes! : each.heldBytes,
+  );
   for (const demand of growing.sort(byAge)) {
     const level = used.get(demand.namespace)! + demand.heldBytes - demand.previousBytes!;
     if (level > ceilingBytes) refused.set(demand, demand.previousBytes!);
     else used.set(demand.namespace, level);
   }
   return refused;
+}
+
+export function hasNewServices({ previousBytes, isRecovering = false }: Demand): boolean {
+  return previousBytes !== undefined && !isRecovering;
 }
 
 /** The newest objects of the namespaces that have most come first. */

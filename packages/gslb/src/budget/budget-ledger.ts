@@ -8,6 +8,7 @@ import {
   allocate,
   byAge,
   dominantBytesOf,
+  hasNewServices,
   heldCeiling,
   sharesOf,
   type BudgetLimits,
@@ -137,9 +138,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   }
 
   /** Whether the demand is sure to keep its `heldBytes`. */
-  #isBelowCeiling({ namespace, previousBytes }: Demand): boolean {
+  #isBelowCeiling(demand: Demand): boolean {
     const { totalBytes, namespaceBytes } = this.#limits;
-    if (previousBytes !== undefined && this.#held.of(namespace) > heldCeiling * namespaceBytes) return false;
+    if (hasNewServices(demand) && this.#held.of(demand.namespace) > heldCeiling * namespaceBytes)
+      return false;
     return this.#held.sum <= heldCeiling * totalBytes;
   }
 

@@ -233,3 +233,24 @@ test("a refused Gslb gets no more new IPv6 addresses than its estimate includes"
   const targets = { A: many("a"), AAAA: many(":") };
   assert.deepEqual(keptOverTime({ source: "test", targets }, many("old")), Array(3).fill("28+4"));
 });
+
+test("a Gslb whose proxy recovers keeps its Services, although its namespace is far over its limit", () => {
+  const demands: Demand[] = [];
+  const admission = new GslbAdmission(
+    { record() {}, release() {}, request: (demand) => void demands.push(demand) },
+    { heldBytesOf: () => 0, release() {} },
+    { peerCount: () => 1 },
+  );
+  const services = ["a", "b", "c"].map((name) => ({ namespace: "demo", name }));
+  for (const listed of [[], services.slice(0, 1)])
+    admission.check({
+      gslb: { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } },
+      resolved: {
+        outcome: { kind: "resolved", servers: [{ host, services }] },
+      } as unknown as ResolvedReference,
+      status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [{ host, services: listed }] },
+    });
+  const limits = { totalBytes: 1e6, namespaceBytes: 1, objectBytes: 1, memoryBytes: 1e8 };
+  const refusalCounts = demands.map((demand) => allocate([demand], limits).refusals.size);
+  assert.deepEqual(refusalCounts, [0, 1]);
+});

@@ -1,6 +1,6 @@
 import { objectKey } from "@meridian/kube";
 import type { AddressTest } from "../decide/address-preference.ts";
-import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
+import type { ExposedOutcome, ReferenceProblem } from "../decide/gslb-snapshot.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -19,6 +19,7 @@ import { statusHosts } from "../names/status-hosts.ts";
 import { addressCountsOf, heldPerHost, withAddresses, type KnownAddresses } from "./address-limit.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
+import { withLastServices } from "./last-services.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
 import { checkBytes, keptRecordBytes, policyBytes } from "./settings-cost.ts";
 
@@ -102,12 +103,13 @@ export class GslbAdmission {
         : { all: addressesMax, ipv6: Math.min(addresses.ipv6, inStatus.ipv6) };
     const current = isAllHeld ? all : estimate(held, heldCounts);
     const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
-    const withLastServices = hasCostlierServices ? estimate(status!.servers!, heldCounts) : current;
-    const previous = withLastServices.bytes < current.bytes ? withLastServices : current;
+    const reduced = hasCostlierServices ? estimate(withLastServices(held, status), heldCounts) : current;
+    const previous = reduced.bytes < current.bytes ? reduced : current;
     const demand = {
       ...identityOf(gslb),
       ...previous,
       ...(previous !== current && { previousBytes: previous.bytes }),
+      ...(previous !== current && backendCount(status?.servers ?? []) === 0 && { isRecovering: true }),
       bytes: all.bytes,
       heldBytes: current.bytes,
     };
@@ -135,7 +137,8 @@ export class GslbAdmission {
     return {
       message: `${kept.length} of ${servers.length} hosts are served${addressesText}${servicesText}${checksText}: ${refused.message}${policyText}`,
       limit(requested) {
-        const outcome = keepsLastServices ? tooManyServices : requested.resolved.outcome;
+        const requestedOutcome = requested.resolved.outcome;
+        const outcome = keepsLastServices ? withoutNewServices(requestedOutcome, status) : requestedOutcome;
         const limited = {
           gslb: skipsChecks ? withoutChecks(requested.gslb) : requested.gslb,
           resolved: {
@@ -186,13 +189,20 @@ function hostOf({ host = "" }: GslbServer): string {
   return canonicalName(host);
 }
 
-const tooManyServices: ResolvedReference["outcome"] = {
-  kind: "failed",
+const tooManyServices: ReferenceProblem = {
   reason: "TooComplex",
   message:
     "the referenced object's new Services exceed the memory budget; until they fit, the hosts keep their last Services",
-  gone: false,
 };
+
+function withoutNewServices(
+  outcome: ResolvedReference["outcome"],
+  status: GslbStatus | undefined,
+): ResolvedReference["outcome"] {
+  if (outcome.kind !== "resolved") return outcome;
+  const problems = [tooManyServices, ...(outcome.problems ?? [])];
+  return { ...outcome, servers: withLastServices(outcome.servers, status), problems };
+}
 
 function withoutChecks(gslb: Gslb): Gslb {
   const kept = Object.entries(gslb.metadata.annotations ?? {}).filter(

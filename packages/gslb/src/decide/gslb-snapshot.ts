@@ -91,7 +91,7 @@ export interface ReferenceProblem {
     | "RouteInvalid"
     /** The proxy at some of the addresses is down. */
     | "DataPlaneUnavailable"
-    /** Checking the proxy at each address would take too long. */
+    /** Checking the proxy at each address would take too long, or new Services exceed the memory budget. */
     | "TooComplex"
     | "InvalidAnnotation"
     /** `spec.ingress` differs from an Ingress of the Gslb's name that has another owner. */

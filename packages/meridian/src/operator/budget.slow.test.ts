@@ -6,6 +6,7 @@ import {
   ingressType,
   internalError,
   requestEntityTooLarge,
+  serviceType,
   type ResourceType,
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
@@ -108,6 +109,21 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
   }
   await setHosts("app", 10);
   assert.deepEqual([(await accepted("app")).status, answer("app9"), refused()], ["True", ["192.0.2.1"], []]);
+});
+
+test("explain names the refused Gslbs for a name that a wildcard answers", async () => {
+  const { fleet, cluster, settle, createApp, setHosts, view } = await open();
+  await settle(createApp("wild"));
+  const defaultBackend = { service: { name: "wild", port: { number: 80 } } };
+  const body = { spec: { defaultBackend, rules: [{ host: `*.${zone}` }] } };
+  await settle(cluster().client.patch(ingressType, ref("wild"), { type: "merge", body }));
+  const reason = async () => (await fleet.complete((await view()).host(`app7.${zone}`))).reason;
+  assert.doesNotMatch(await reason(), /budget/);
+  await setHosts("app", 500);
+  assert.match(
+    await reason(),
+    /if app7\S+ should have an answer of its own, .* memory budget: Gslb demo\/app/,
+  );
 });
 
 test("a Gslb's status counts its refused hosts until they fit", async () => {
@@ -293,6 +309,27 @@ test("served hosts keep their last Services if new ones would exceed the budget 
   }
   await setHosts("app", 50);
   assert.equal((await accepted("app")).status, "True");
+});
+
+test("hosts that keep their last Services follow their proxy", async () => {
+  const { cluster, settle, answer, accepted, setHosts } = await open();
+  const { client } = cluster();
+  await settle(createBackend(client, "proxy"));
+  const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
+  await settle(client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
+  await setHosts("app", 50);
+  const paths = ["app", ...times(100, (index) => `s${index}`)].map((name) => ({
+    path: `/${name}`,
+    pathType: "Prefix",
+    backend: { service: { name, port: { number: 80 } } },
+  }));
+  const rules = times(50, (index) => ({ host: `app${index}.${zone}`, http: { paths } }));
+  await settle(client.patch(ingressType, ref("app"), { type: "merge", body: { spec: { rules } } }));
+  for (const isReady of [false, true]) {
+    await settle(setBackendReady(client, "proxy", isReady));
+    assert.deepEqual(answer("app49"), isReady ? ["192.0.2.1"] : []);
+    assert.match((await accepted("app")).message, /^50 of 50 hosts are served, with their last Services: /);
+  }
 });
 
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {
