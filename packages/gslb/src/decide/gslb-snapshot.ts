@@ -55,6 +55,9 @@ export interface Server {
   readonly downAddresses?: Readonly<Record<string, string>>;
 }
 
+/** What the proxies at a host's addresses change about it. */
+export type ProxyHealth = Pick<Server, "outage" | "downAddresses">;
+
 /** Why a Gslb's reference could not be resolved. */
 export interface ReferenceFailure {
   readonly reason:
@@ -115,7 +118,11 @@ export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
         /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
         readonly isCanary?: boolean;
       }
-    | ({ readonly kind: "failed" } & ReferenceFailure)
+    | ({
+        readonly kind: "failed";
+        /** Applies to the hosts that the status lists. */
+        readonly proxyHealth?: ProxyHealth;
+      } & ReferenceFailure)
   );
 
 /** The addresses at which this cluster serves a Gslb's hosts. */

@@ -139,7 +139,7 @@ export function* planInSteps(
   yield;
   const healthy = written === undefined ? {} : yield* healthyRecords(written, snapshot);
   const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
-  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, shared);
+  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, snapshot, shared);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
@@ -255,12 +255,14 @@ function keptConditions(
 
 function* hostStatuses(
   hosts: readonly HostPlan[],
+  { reference }: GslbSnapshot,
   shared: SharedValues,
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
-    // Used if the reference fails later, so only Services that can be reached are listed.
-    const reachable = services.filter(({ isRefused = false }) => !isRefused && outage === undefined);
+    // Used if the reference fails later, so only Services that can be reached are listed. Once it has failed, they must outlast an outage.
+    const isCutOff = outage !== undefined && reference.kind === "resolved";
+    const reachable = services.filter(({ isRefused = false }) => !isRefused && !isCutOff);
     servers.push({
       host,
       services: shared.of(reachable.map(({ name, namespace }) => ({ name, namespace }))),
@@ -287,7 +289,8 @@ function* answeringClusters(
 }
 
 /** After a failed lookup the hosts stay claimed as they last were, so that peers can still serve them. */
-function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
+function lastServers({ gslb, reference }: GslbSnapshot): readonly Server[] {
+  const proxyHealth = reference.kind === "failed" ? reference.proxyHealth : undefined;
   // Tenants may be able to write the status. Each repeat of a host would copy the stored records of all the others.
   const seen = new Set([""]);
   return (gslb.status?.servers ?? []).flatMap(({ host = "", services = [] }) => {
@@ -299,6 +302,8 @@ function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
         host,
         services: services.slice(0, hostServicesMax),
         isServedWithoutService: wasHealthy && services.length === 0,
+        // A host without Services could not recover, because only its last health shows that it needs none.
+        ...(services.length > 0 && proxyHealth),
       },
     ];
   });

@@ -14,7 +14,7 @@ import { staticRecordsIn } from "../decide/static-records.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
-import { withAddressHealth } from "../references/addresses/address-health.ts";
+import { lastProxyHealth, withAddressHealth } from "../references/addresses/address-health.ts";
 import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
 import { probeFacts } from "../references/probe-facts.ts";
@@ -83,7 +83,7 @@ export class SnapshotBuilder {
     const endpoint = sources.cache.endpoints.lister.get(key);
     const problem = endpointProblem(endpoint, gslb);
     const exposed = this.#exposed({ gslb, resolved }, state);
-    const lastKnown = lastAddresses(gslb.status);
+    const facts = { reads: resolved.reads, exposed, lastKnown: lastAddresses(gslb.status) };
     const { reference } = state;
     return {
       gslb,
@@ -92,8 +92,8 @@ export class SnapshotBuilder {
       isFleetOpen: sources.isFleetOpen ?? false,
       reference:
         reference.kind === "resolved"
-          ? withAddressHealth(reference, { reads: resolved.reads, exposed, lastKnown })
-          : reference,
+          ? withAddressHealth(reference, facts)
+          : { ...reference, ...(!reference.gone && { proxyHealth: lastProxyHealth(gslb, facts) }) },
       exposed,
       zones: sources.zones(),
       otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),

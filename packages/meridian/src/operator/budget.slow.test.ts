@@ -311,26 +311,31 @@ test("served hosts keep their last Services if new ones would exceed the budget 
   assert.equal((await accepted("app")).status, "True");
 });
 
-test("hosts that keep their last Services follow their proxy", async () => {
-  const { cluster, settle, answer, accepted, setHosts } = await open();
-  const { client } = cluster();
-  await settle(createBackend(client, "proxy"));
-  const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
-  await settle(client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
-  await setHosts("app", 50);
-  const paths = ["app", ...times(100, (index) => `s${index}`)].map((name) => ({
-    path: `/${name}`,
-    pathType: "Prefix",
-    backend: { service: { name, port: { number: 80 } } },
-  }));
-  const rules = times(50, (index) => ({ host: `app${index}.${zone}`, http: { paths } }));
-  await settle(client.patch(ingressType, ref("app"), { type: "merge", body: { spec: { rules } } }));
-  for (const isReady of [false, true]) {
-    await settle(setBackendReady(client, "proxy", isReady));
-    assert.deepEqual(answer("app49"), isReady ? ["192.0.2.1"] : []);
-    assert.match((await accepted("app")).message, /^50 of 50 hosts are served, with their last Services: /);
-  }
-});
+for (const [name, pathCount, hostCount, reported] of [
+  ["new Services exceed the budget", 100, 50, /new Services exceed the memory budget/],
+  ["Ingress is too complex", 1_001, 1, /until it is simplified/],
+] as const)
+  test(`hosts whose ${name} still follow their proxy`, async () => {
+    const { fleet, cluster, settle, answer, setHosts } = await open();
+    const { client } = cluster();
+    await settle(createBackend(client, "proxy"));
+    const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
+    await settle(client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
+    await setHosts("app", 50);
+    const paths = ["app", ...times(pathCount, (index) => `s${index}`)].map((name) => ({
+      path: `/${name}`,
+      pathType: "Prefix",
+      backend: { service: { name, port: { number: 80 } } },
+    }));
+    const rules = times(hostCount, (index) => ({ host: `app${index}.${zone}`, http: { paths } }));
+    await settle(client.patch(ingressType, ref("app"), { type: "merge", body: { spec: { rules } } }));
+    for (const isReady of [false, true]) {
+      await settle(setBackendReady(client, "proxy", isReady));
+      assert.deepEqual(answer("app0"), isReady ? ["192.0.2.1"] : []);
+      const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref("app")));
+      assert.match(findCondition(status!.conditions, "ResolvedRefs")!.message, reported);
+    }
+  });
 
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open({

@@ -1,7 +1,10 @@
+import { objectKey } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
-import type { ExposedOutcome, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
+import type { ExposedOutcome, ProxyHealth, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { familyOf } from "../../names/address-family.ts";
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import { proxiesMax } from "../../resources/status-limits.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { joinMessages } from "../../text/short-text.ts";
 import { servicesAt } from "../exposed-services.ts";
@@ -20,8 +23,7 @@ interface AddressFacts {
   readonly lastKnown: readonly string[];
 }
 
-/** What the proxies at a host's addresses change about it. */
-interface Verdict extends Pick<Server, "outage" | "downAddresses"> {
+interface Verdict extends ProxyHealth {
   readonly unchecked: readonly string[];
 }
 
@@ -78,9 +80,7 @@ function judge(
   { reads, exposed, lastKnown }: AddressFacts,
 ): Verdict {
   const { dataPlane, known } = host;
-  const { targets, unknownFamily, hostnames } = exposed;
-  const assumed = lastKnown.filter((each) => targets === undefined || familyOf(each) === unknownFamily);
-  const addresses = [...new Set([...(targets?.A ?? []), ...(targets?.AAAA ?? []), ...assumed])];
+  const addresses = addressesInUse(exposed, lastKnown);
   if (addresses.length === 0)
     return { ...(host.outage !== undefined && { outage: host.outage }), unchecked: [] };
 
@@ -95,18 +95,57 @@ function judge(
     return { why: proxyOutage(proxies, reads), isChecked: proxies.every((each) => isTracked(each, reads)) };
   });
   for (const ip of addresses) {
-    const hostname = hostnames?.get(ip);
+    const hostname = exposed.hostnames?.get(ip);
     const { why, isChecked } = stateOf(servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads));
     if (why !== undefined) down.set(ip, why);
     else if (!isChecked) unchecked.push(hostname ?? ip);
   }
-  if (down.size === 0) return { unchecked };
+  const health = proxyHealth(addresses, down);
+  return { ...health, unchecked: health.outage === undefined ? unchecked : [] };
+}
+
+/**
+ * Judges the addresses of a Gslb whose reference does not resolve. Its ports are unknown, so an address is down only if a proxy
+ * that the status lists has it, and that Service has no ready endpoint at all.
+ */
+export function lastProxyHealth({ status }: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
+  const known = new Set(status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
+  if (known.size === 0) return {};
+  const outageOf = oncePerServices((services) => {
+    const proxies = services
+      .filter(({ metadata }) => known.has(objectKey(metadata)))
+      .map((service) => ({ service, ports: service.spec?.ports ?? [] }));
+    return proxyOutage(proxies, reads);
+  });
+  const judgeAddresses = (): ProxyHealth => {
+    const addresses = addressesInUse(exposed, lastKnown);
+    const down = new Map<string, string>();
+    for (const ip of addresses) {
+      const why = outageOf(servicesAt({ ip }, reads));
+      if (why !== undefined) down.set(ip, why);
+    }
+    return proxyHealth(addresses, down);
+  };
+  return reads.cost.inOneStep(judgeAddresses, () => ({}));
+}
+
+function addressesInUse(
+  { targets, unknownFamily }: ExposedOutcome,
+  lastKnown: readonly string[],
+): readonly string[] {
+  const assumed = lastKnown.filter((each) => targets === undefined || familyOf(each) === unknownFamily);
+  return [...new Set([...(targets?.A ?? []), ...(targets?.AAAA ?? []), ...assumed])];
+}
+
+/** @param down the reason for each address that is down */
+function proxyHealth(addresses: readonly string[], down: ReadonlyMap<string, string>): ProxyHealth {
+  if (down.size === 0) return {};
   // Most clients have no IPv6, so IPv6 addresses alone must not keep a dual-stack cluster in use.
   const ipv4 = addresses.filter((each) => familyOf(each) === "A");
   const isOutage = (ipv4.length > 0 ? ipv4 : addresses).every((each) => down.has(each));
   return isOutage
-    ? { outage: joinMessages(new Set(down.values())), unchecked: [] }
-    : { downAddresses: Object.fromEntries(down), unchecked };
+    ? { outage: joinMessages(new Set(down.values())) }
+    : { downAddresses: Object.fromEntries(down) };
 }
 
 function uncheckedText(addresses: readonly string[]): string {
