@@ -76,3 +76,16 @@ test("only the Gslbs of a namespace that fits are read", () => {
   ]);
   assert.deepEqual([...allocateCache(namespaces, { limitBytes: 40, used: new Set() }).keys()], ["a"]);
 });
+
+test("an older object that grows does not displace a Gateway, and an inflated Gateway displaces no older object", () => {
+  const omitted = (endpointBytes: number, gatewayBytes: number): readonly string[] => {
+    const demands = [
+      { kind: "DNSEndpoint", key: "a/records", since: 0, bytes: endpointBytes },
+      { kind: "Gateway", key: "a/edge", since: 1, bytes: gatewayBytes },
+    ].map((each): CacheDemand => ({ ...each, usedAs: each.key, served: undefined }));
+    const namespace = { demands, gslbs: [], bytes: endpointBytes + gatewayBytes, creditBytes: 0 };
+    const cutoff = allocateCache(new Map([["a", namespace]]), { limitBytes: 1e6, used: new Set() }).get("a")!;
+    return demands.filter((each) => !isBeforeCutoff(each, cutoff)).map(({ kind }) => kind);
+  };
+  assert.deepEqual([omitted(2e6, 1e3), omitted(1e3, 2e6)], [["DNSEndpoint"], ["Gateway"]]);
+});

@@ -19,25 +19,29 @@ const stepShare = 1 / 16;
  * If they took it all, the objects that they refer to would never be cached, and none of them would ever be served.
  */
 const newGslbShare = 1 / 2;
+/** A larger Gateway has no priority, so that an inflated one displaces no older objects. */
+const gatewayBytesMax = 64 * 1024;
 /** The order in which a namespace's objects are cached. New Gslbs follow all that served hosts may need, so they cost no answer. */
 const tiers = {
   /** Served Gslbs, and the objects that they name. */
   used: 0,
-  /** Objects that a served Gslb may select, and kinds that need no reference, such as Gateways. */
-  maybeUsed: 1,
+  /** Gateways of up to `gatewayBytesMax`. Without one, the hosts of many namespaces would miss its outage. */
+  gateway: 1,
+  /** Objects that a served Gslb may select, and kinds that need no reference, such as DNSEndpoints. */
+  maybeUsed: 2,
   /** Gslbs without hosts, up to `newGslbShare`. */
-  newGslb: 2,
+  newGslb: 3,
   /** The objects that those Gslbs name. */
-  wanted: 3,
+  wanted: 4,
   /** The objects that they may select. */
-  maybeWanted: 4,
-  unused: 5,
+  maybeWanted: 5,
+  unused: 6,
   /** Gslbs without hosts, beyond `newGslbShare`. */
-  deferred: 6,
+  deferred: 7,
   /** Deleted Gslbs that serve nothing. */
-  deleted: 7,
+  deleted: 8,
   /** The largest objects of `used`, if that tier does not fit. They come last, so that others can use the room that they leave. */
-  oversized: 8,
+  oversized: 9,
 };
 /** More than any size, and than any creation time in milliseconds. */
 const ranksPerTier = 2 ** 48;
@@ -276,6 +280,7 @@ function tierOf(demand: CacheDemand, { used, wanted, firstOversized, firstDeferr
       firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;
     return fits ? tiers.newGslb : tiers.deferred;
   }
+  if (kind === "Gateway" && demand.bytes <= gatewayBytesMax) return tiers.gateway;
   if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
   if (wanted?.has(usedAs) === true) return tiers.wanted;
   return selectedAs.some((key) => wanted?.has(key)) ? tiers.maybeWanted : tiers.unused;
