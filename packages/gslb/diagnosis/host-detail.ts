@@ -56,7 +56,11 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   const requested = canonicalName(request.name);
   const subject = requested === host ? host : `${requested} (wildcard ${host})`;
   const { answer, reason, ...headline } = hostHeadline(subject, explanations);
-  const refusal = requested === host ? undefined : refusalBehindWildcard(requested, facts);
+  const isWithoutOwnGslb = (_: ClusterFacts, at: number): boolean => {
+    const { explanation } = clusters[at]!;
+    return explanation !== undefined && (requested !== host || explanation.gslb === undefined);
+  };
+  const refusal = refusedGslbHint(requested, facts.filter(isWithoutOwnGslb));
   const common = { host, answer, reason: refusal ? `${reason}; ${refusal}` : reason, ...headline, clusters };
   const ignored = facts.flatMap((cluster) =>
     cluster.state === "reachable" ? ignoredGslbProblems(cluster, host) : [],
@@ -105,10 +109,13 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
   };
 }
 
-/** A refused host is not tracked, so it looks like any other name that the wildcard covers. */
-function refusalBehindWildcard(name: string, facts: readonly ClusterFacts[]): string | undefined {
-  const hint = overBudgetHint(facts.flatMap(({ published }) => published?.overBudget ?? []));
-  return hint && `if ${name} should have an answer of its own, ${hint}`;
+/** A refused host is not tracked, so it looks like any other name that a wildcard or a peer's Gslb answers. */
+function refusedGslbHint(name: string, clusters: readonly ClusterFacts[]): string | undefined {
+  for (const cluster of clusters) {
+    const hint = overBudgetHint(cluster.published?.overBudget?.filter(({ kind }) => kind !== "Zone"));
+    if (hint !== undefined) return `if ${cluster.name} should serve ${name} itself, ${hint}`;
+  }
+  return undefined;
 }
 
 /** Why the host is unknown, if every cluster is reachable and gives the same reason. */

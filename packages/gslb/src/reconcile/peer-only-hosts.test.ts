@@ -6,6 +6,8 @@ import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import { PeerViews } from "../peers/peer-views.ts";
+import { DeclaredHosts } from "../peers/declared-hosts.ts";
+import type { SessionContext } from "../peers/session-context.ts";
 import { TransferredView } from "../peers/transferred-view.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
@@ -30,6 +32,11 @@ class FakeSession {
 
   constructor(geoTag: string) {
     this.geoTag = geoTag;
+  }
+
+  get declaredHosts(): DeclaredHosts {
+    const [runtime, tasks] = [{}, { signal: new AbortController().signal }];
+    return new DeclaredHosts({ runtime, tasks, transfer: { view: this.transferredView } } as SessionContext);
   }
 
   /** Replaces the declared hosts and their policies. */
