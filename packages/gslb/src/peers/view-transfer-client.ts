@@ -60,6 +60,11 @@ const maxOlderSerialChecks = 3;
 const applyingDueMs = 3_000;
 /** For this long after a signed SOA response, a notified serial is transferred from that server without another query. */
 const soaReuseMs = 1_000;
+/**
+ * How long to wait for the signed response after an unsigned SERVFAIL. A peer that cannot store a serial sends one, and must not
+ * lose its declared hosts. A peer that is starting may not have loaded the key yet, and must be polled soon.
+ */
+const signedResponseMs = 500;
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
@@ -248,6 +253,10 @@ export class ViewTransfer {
     const signed = orNothing(this.#querySerial(both, key));
     const unsigned = orNothing(this.#querySerial(both, undefined));
     const first = await Promise.race([signed, unsigned]);
+    if (first.unsigned?.state === "refused" && first.unsigned.rcode === "SERVFAIL") {
+      const timeout = orNothing(this.#options.clock.sleep(signedResponseMs, abort.signal).then(() => ({})));
+      return { ...first, ...(await Promise.race([signed, timeout])) };
+    }
     if (serialIn(first.signed) !== undefined || isWithoutView(first.unsigned)) return first;
     return { ...(await signed), ...(await unsigned) };
   }
