@@ -148,10 +148,13 @@ export class PeerSession {
   get contact(): PeerContact {
     const { reachability, fetch } = this.#state;
     const via = relayOf(this.#state);
+    // After a failed transfer, hosts are queried at once, but the fetch mode changes only with the next poll.
+    const isFallingBack =
+      fetch.mode === "undecided" && isReachable(reachability) && this.transferFailure !== undefined;
     return {
       isUp: isReachable(reachability),
       lastResponseAtMs: lastResponseMs(reachability),
-      mode: contactModes[fetch.mode],
+      mode: contactModes[isFallingBack ? "polling" : fetch.mode],
       ...(via !== undefined && { via }),
     };
   }

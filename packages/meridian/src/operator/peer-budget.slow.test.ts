@@ -253,6 +253,13 @@ test("a replica withdraws hosts that it admitted by itself while the leader goes
     assert.deepEqual([served(tag, "old"), served(tag, "late")], [labels("old", 30), []]);
 });
 
+test("a peer counts as polled as soon as its zone is too large", async () => {
+  const { fleet, patchHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
+  await patchHosts("us", "app", 300);
+  await fleet.pass(2_000);
+  assert.equal(fleet.clusters.get("eu")!.operator.readings.peers[0]!.mode, "questions");
+});
+
 test("explain names a peer whose zone is too large to transfer", async () => {
   const { fleet, setHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
   await setHosts("us", "app", 600);
