@@ -3,7 +3,7 @@
 import { getOrInsert } from "@meridian/runtime/internal";
 import { inOrderOfPreference, type AddressTest } from "../decide/address-preference.ts";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
-import type { FamilyTargets } from "../names/address-family.ts";
+import { isPrivateAddress, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { includedAddresses, type AddressCounts } from "../resources/record-cost.ts";
 
@@ -55,24 +55,28 @@ export function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): Exp
 }
 
 /**
- * Keeps the served addresses that are usable, and then adds to the family that has fewer. Beyond `includedAddresses` of each,
- * IPv4 comes first, because it costs less. Unusable addresses get the room that is left.
+ * Each family keeps a usable public and a usable private address if it has them, so that no client is left without an answer.
+ * The served addresses follow, and then further ones of the family that has fewer. Beyond `includedAddresses` of each, IPv4 comes
+ * first, because it costs less. Unusable addresses get the room that is left.
  */
 function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
   if (A.length + AAAA.length <= limit.count) return { A, AAAA };
+  const { isUsable } = limit;
   const served = new Set(limit.preferred);
   const servedFirst = (addresses: readonly string[]): readonly string[] => [
     ...new Set([...addresses.filter((address) => served.has(address)), ...addresses]),
   ];
-  const placeOf = (address: string, at: number): number => {
-    if (!limit.isUsable(address)) return includedAddresses + (served.has(address) ? 1 : 2);
-    return served.has(address) ? -1 : Math.min(at, includedAddresses);
+  const rank = (family: readonly string[]): readonly { address: string; place: number }[] => {
+    const preferred = inOrderOfPreference(servedFirst(family), isUsable);
+    const [first = "", second = ""] = preferred;
+    const essential = isPrivateAddress(first) === isPrivateAddress(second) ? [first] : [first, second];
+    const placeOf = (address: string, at: number): number => {
+      if (!isUsable(address)) return includedAddresses + (served.has(address) ? 1 : 2);
+      if (essential.includes(address)) return -2;
+      return served.has(address) ? -1 : Math.min(at, includedAddresses);
+    };
+    return servedFirst(preferred).map((address, at) => ({ address, place: placeOf(address, at) }));
   };
-  const rank = (family: readonly string[]): readonly { address: string; place: number }[] =>
-    servedFirst(inOrderOfPreference(servedFirst(family), limit.isUsable)).map((address, at) => ({
-      address,
-      place: placeOf(address, at),
-    }));
   const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
   const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));
   const isKept = (address: string): boolean => kept.has(address);

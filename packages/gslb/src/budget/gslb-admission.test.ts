@@ -178,9 +178,10 @@ for (const [name, exposedIps, expected] of [
   ["has no addresses in its status", [], { A: ["a1", "a2"], AAAA: [":1", ":2"] }],
   ["replaces all its addresses", ["a8", "a9", ":8", ":9"], { A: ["a1", "a2"], AAAA: [":1", ":2"] }],
   ["replaces its IPv6 addresses", ["a3", "a4", ":8", ":9"], { A: ["a3", "a4"], AAAA: [":1", ":2"] }],
-  ["adds IPv6 addresses", ["a1", "a2", "a3", "a4"], { A: ["a1", "a2", "a3", "a4"], AAAA: [] }],
+  ["adds IPv6 addresses", ["a1", "a2", "a3", "a4"], { A: ["a1", "a2", "a3"], AAAA: [":1"] }],
+  ["gets its IPv4 addresses back", [":1", ":2", ":3", ":4"], { A: ["a1"], AAAA: [":1", ":2", ":3"] }],
 ] as const)
-  test(`a Gslb over the budget that ${name} keeps the served ones, and divides the rest between the families`, () => {
+  test(`a Gslb over the budget that ${name} keeps one of each family, then the served ones, and divides the rest`, () => {
     const admission = refusingAdmission();
     const servers = [server(host)];
     const overBudget = admission.check({
@@ -242,13 +243,19 @@ test("a Gslb whose proxy recovers keeps its Services, although its namespace is 
     { peerCount: () => 1 },
   );
   const services = ["a", "b", "c"].map((name) => ({ namespace: "demo", name }));
+  const other = { host: `other.${host}`, services };
   for (const listed of [[], services.slice(0, 1)])
     admission.check({
       gslb: { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "app" } },
       resolved: {
-        outcome: { kind: "resolved", servers: [{ host, services }] },
+        outcome: { kind: "resolved", servers: [{ host, services }, other] },
       } as unknown as ResolvedReference,
-      status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [{ host, services: listed }] },
+      status: {
+        geoTag: "eu",
+        healthyRecords: {},
+        serviceHealth: {},
+        servers: [{ host, services: listed }, other],
+      },
     });
   const limits = { totalBytes: 1e6, namespaceBytes: 1, objectBytes: 1, memoryBytes: 1e8 };
   const refusalCounts = demands.map((demand) => allocate([demand], limits).refusals.size);

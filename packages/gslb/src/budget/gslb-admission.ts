@@ -19,7 +19,7 @@ import { statusHosts } from "../names/status-hosts.ts";
 import { addressCountsOf, heldPerHost, withAddresses, type KnownAddresses } from "./address-limit.ts";
 import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
-import { withLastServices } from "./last-services.ts";
+import { hasRecoveringHost, withLastServices } from "./last-services.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
 import { checkBytes, keptRecordBytes, policyBytes } from "./settings-cost.ts";
 
@@ -109,7 +109,7 @@ export class GslbAdmission {
       ...identityOf(gslb),
       ...previous,
       ...(previous !== current && { previousBytes: previous.bytes }),
-      ...(previous !== current && backendCount(status?.servers ?? []) === 0 && { isRecovering: true }),
+      ...(previous !== current && hasRecoveringHost(held, status) && { isRecovering: true }),
       bytes: all.bytes,
       heldBytes: current.bytes,
     };

@@ -12,13 +12,24 @@ export function withLastServices<S extends GslbServer>(
   servers: readonly S[],
   status: GslbStatus | undefined,
 ): readonly S[] {
-  const listed = new Map(status?.servers?.map(({ host = "", services }) => [canonicalName(host), services]));
+  const listed = listedServices(status);
   return servers.map((server) => {
-    const last = listed.get(canonicalName(server.host ?? "")) ?? [];
+    const last = listed(server);
     const current = server.services ?? [];
     // A status lists no Services during an outage of the proxy. Without any, the host could never recover.
     return { ...server, services: last.length === 0 ? current.slice(0, 1) : keptServices(current, last) };
   });
+}
+
+/** Whether a host would keep only its first Service, because its proxy is down or has just recovered. */
+export function hasRecoveringHost(servers: readonly GslbServer[], status: GslbStatus | undefined): boolean {
+  const listed = listedServices(status);
+  return servers.some((server) => (server.services?.length ?? 0) > 1 && listed(server).length === 0);
+}
+
+function listedServices(status: GslbStatus | undefined): (server: GslbServer) => readonly ServiceRef[] {
+  const byHost = new Map(status?.servers?.map(({ host = "", services }) => [canonicalName(host), services]));
+  return ({ host = "" }) => byHost.get(canonicalName(host)) ?? [];
 }
 
 /** If all of a host's Services were replaced, the former ones are all that fits. */

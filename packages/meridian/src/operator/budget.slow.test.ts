@@ -189,6 +189,9 @@ for (const [name, annotations] of [
     await setHosts("app", 500);
     await expose("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,192.0.2.2");
     assert.deepEqual(answer("app"), ["192.0.2.2"]);
+    await expose("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4");
+    await expose("10.0.0.1,10.0.0.2,10.0.0.3,10.0.0.4,192.0.2.3");
+    assert.deepEqual(answer("app"), ["192.0.2.3"]);
   });
 
 test("DNSEndpoints are served oldest first up to the budget, and the same ones after a restart", async () => {
@@ -333,6 +336,36 @@ for (const [name, pathCount, hostCount, reported] of [
       assert.match(findCondition(status!.conditions, "ResolvedRefs")!.message, reported);
     }
   });
+
+test("hosts whose Ingress is too complex follow a proxy that has a load balancer name", async () => {
+  const { cluster, settle, answer } = await open();
+  const { client } = cluster();
+  const patch = (type: ResourceType, name: string, body: object) =>
+    settle(client.patch(type, ref(name), { type: "merge", body }));
+  await settle(createBackend(client, "proxy"));
+  await patch(serviceType, "proxy", { spec: { type: "LoadBalancer", selector: { app: "proxy" } } });
+  await patch(gslbType, "app", {
+    metadata: { annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.1" } },
+  });
+  const status = { loadBalancer: { ingress: [{ hostname: "lb.example.net" }] } };
+  for (const [type, name] of [
+    [serviceType, "proxy"],
+    [ingressType, "app"],
+  ] as const)
+    await settle(
+      client.get(type, ref(name)).then((object) => client.updateStatus(type, { ...object, status })),
+    );
+  const paths = times(1_001, (index) => ({
+    path: `/${index}`,
+    pathType: "Prefix",
+    backend: { service: { name: `s${index}`, port: { number: 80 } } },
+  }));
+  await patch(ingressType, "app", { spec: { rules: [{ host: `app.${zone}`, http: { paths } }] } });
+  for (const isReady of [false, true]) {
+    await settle(setBackendReady(client, "proxy", isReady));
+    assert.deepEqual(answer("app"), isReady ? ["192.0.2.1"] : []);
+  }
+});
 
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open({

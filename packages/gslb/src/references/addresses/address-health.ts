@@ -1,4 +1,4 @@
-import { objectKey } from "@meridian/kube";
+import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, ProxyHealth, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { familyOf } from "../../names/address-family.ts";
@@ -95,38 +95,50 @@ function judge(
     return { why: proxyOutage(proxies, reads), isChecked: proxies.every((each) => isTracked(each, reads)) };
   });
   for (const ip of addresses) {
-    const hostname = exposed.hostnames?.get(ip);
-    const { why, isChecked } = stateOf(servicesAt(hostname === undefined ? { ip } : { ip, hostname }, reads));
+    const address = loadBalancerAt(ip, exposed);
+    const { why, isChecked } = stateOf(servicesAt(address, reads));
     if (why !== undefined) down.set(ip, why);
-    else if (!isChecked) unchecked.push(hostname ?? ip);
+    else if (!isChecked) unchecked.push(address.hostname ?? ip);
   }
   const health = proxyHealth(addresses, down);
   return { ...health, unchecked: health.outage === undefined ? unchecked : [] };
 }
 
 /**
- * Judges the addresses of a Gslb whose reference does not resolve. Its ports are unknown, so an address is down only if a proxy
- * that the status lists has it, and that Service has no ready endpoint at all.
+ * Judges the addresses of a Gslb whose reference does not resolve, by the proxies that its status lists. The ports of its hosts are
+ * unknown, so a proxy is down only if it has no ready endpoint at all.
  */
 export function lastProxyHealth({ status }: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
   const known = new Set(status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
   if (known.size === 0) return {};
-  const outageOf = oncePerServices((services) => {
-    const proxies = services
-      .filter(({ metadata }) => known.has(objectKey(metadata)))
-      .map((service) => ({ service, ports: service.spec?.ports ?? [] }));
+  const outageOf = oncePerServices((atAddress) => {
+    // The name that an address was resolved from is no longer known.
+    const services =
+      atAddress.length > 0
+        ? atAddress.filter(({ metadata }) => known.has(objectKey(metadata)))
+        : [...known].flatMap((key) => reads.proxyService(key) ?? []).filter(hasLoadBalancerName);
+    const proxies = services.map((service) => ({ service, ports: service.spec?.ports ?? [] }));
     return proxyOutage(proxies, reads);
   });
   const judgeAddresses = (): ProxyHealth => {
     const addresses = addressesInUse(exposed, lastKnown);
     const down = new Map<string, string>();
     for (const ip of addresses) {
-      const why = outageOf(servicesAt({ ip }, reads));
+      const why = outageOf(servicesAt(loadBalancerAt(ip, exposed), reads));
       if (why !== undefined) down.set(ip, why);
     }
     return proxyHealth(addresses, down);
   };
   return reads.cost.inOneStep(judgeAddresses, () => ({}));
+}
+
+function hasLoadBalancerName({ status }: Service): boolean {
+  return status?.loadBalancer?.ingress?.some(({ hostname }) => hostname !== undefined) === true;
+}
+
+function loadBalancerAt(ip: string, { hostnames }: ExposedOutcome): LoadBalancerIngress {
+  const hostname = hostnames?.get(ip);
+  return hostname === undefined ? { ip } : { ip, hostname };
 }
 
 function addressesInUse(
