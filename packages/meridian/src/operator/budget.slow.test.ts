@@ -8,6 +8,7 @@ import {
   requestEntityTooLarge,
   serviceType,
   type ResourceType,
+  type Service,
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
@@ -351,9 +352,11 @@ test("hosts whose Ingress is too complex follow a proxy that has a load balancer
   for (const [type, name] of [
     [serviceType, "proxy"],
     [ingressType, "app"],
-  ] as const)
+  ] as [ResourceType, string][])
     await settle(
-      client.get(type, ref(name)).then((object) => client.updateStatus(type, { ...object, status })),
+      client
+        .get(type, ref(name))
+        .then((object) => client.updateStatus(type, { ...object, status } as Service)),
     );
   const paths = times(1_001, (index) => ({
     path: `/${index}`,
@@ -365,6 +368,11 @@ test("hosts whose Ingress is too complex follow a proxy that has a load balancer
     await settle(setBackendReady(client, "proxy", isReady));
     assert.deepEqual(answer("app"), isReady ? ["192.0.2.1"] : []);
   }
+  await patch(gslbType, "app", {
+    metadata: { annotations: { "meridian/ignore-data-plane-status": "true" } },
+  });
+  await settle(setBackendReady(client, "proxy", false));
+  assert.deepEqual(answer("app"), ["192.0.2.1"]);
 });
 
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {

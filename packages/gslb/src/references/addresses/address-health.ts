@@ -2,7 +2,11 @@ import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kub
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, ProxyHealth, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { familyOf } from "../../names/address-family.ts";
-import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
+import {
+  healthCheckAnnotations,
+  ignoreDataPlaneAnnotation,
+  isAnnotationTrue,
+} from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { proxiesMax } from "../../resources/status-limits.ts";
 import { truncatedList } from "../../text/phrases.ts";
@@ -108,9 +112,9 @@ function judge(
  * Judges the addresses of a Gslb whose reference does not resolve, by the proxies that its status lists. The ports of its hosts are
  * unknown, so a proxy is down only if it has no ready endpoint at all.
  */
-export function lastProxyHealth({ status }: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
-  const known = new Set(status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
-  if (known.size === 0) return {};
+export function lastProxyHealth(gslb: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
+  const known = new Set(gslb.status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
+  if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return {};
   const outageOf = oncePerServices((atAddress) => {
     // The name that an address was resolved from is no longer known.
     const services =
