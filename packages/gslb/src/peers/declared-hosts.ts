@@ -1,10 +1,16 @@
 import { addressFamilies } from "../names/address-family.ts";
+import { nameLengthMax } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { parsePublishedPolicy } from "../protocol/policy-text.ts";
 import { publishedName } from "../protocol/published-host.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";
 import { orderedServers } from "./peer-session-state.ts";
 import type { SessionContext } from "./session-context.ts";
+
+interface TextRecord {
+  readonly data: string;
+  readonly ttl: number;
+}
 
 interface Declaration {
   readonly policyText: string;
@@ -66,23 +72,17 @@ export class DeclaredHosts {
 
   /** Queries a host's declaration if transfers fail. Call it after the peer has answered for the host's targets. */
   async poll(host: string): Promise<void> {
-    const { options, dnsClient, transfer, tasks, state } = this.#context;
     if (!this.#isPolling) return;
-    const verdict = await dnsClient.query({
-      name: publishedName(host, options.zone),
-      type: "TXT",
-      servers: orderedServers(state()),
-      deadlineMs: options.deadlineMs,
-      signal: tasks.signal,
-      key: transfer.sharedKey,
-    });
-    if (!this.#isPolling || verdict.state !== "answered" || verdict.outcome === "referral") return;
-    const record = verdict.records.find(({ type }) => type === "TXT");
-    if (record === undefined) return this.#onMissing(host);
+    const name = publishedName(host, this.#context.options.zone);
+    const record = await this.#query(name);
+    if (record === "failed") return;
+    // A wildcard supplies no `localtargets-` names.
+    const isMissing =
+      record === undefined || (!this.#hasTargets(host) && (await this.#isOfWildcard(name, record)));
+    if (!this.#isPolling || isMissing === "failed") return;
+    if (record === undefined || isMissing) return this.#onMissing(host);
     this.#missingSince.delete(host);
-    // The record may be that of a wildcard host. Only a declared host has targets of its own.
-    if (record.data.length <= policyLengthMax && (this.has(host) || this.#hasTargets(host)))
-      this.#set(host, this.#declaration(record.data, record.ttl));
+    if (record.data.length <= policyLengthMax) this.#set(host, this.#declaration(record.data, record.ttl));
   }
 
   /** Forgets the hosts that are no longer tracked, except removed ones that the outdated view would bring back. */
@@ -105,6 +105,32 @@ export class DeclaredHosts {
   get #isPolling(): boolean {
     const { transfer, state } = this.#context;
     return transfer.failure !== undefined && state().fetch.mode !== "transfer";
+  }
+
+  /** A wildcard host's record is returned for any name below it that does not exist, including the children of this name. */
+  async #isOfWildcard(name: string, { data }: TextRecord): Promise<boolean | "failed"> {
+    const [child, sibling] = [`-.${name}`, `*${name.slice(name.indexOf("."))}`];
+    // The child alone would also match a wildcard host below this name.
+    for (const other of child.length <= nameLengthMax ? [child, sibling] : [sibling]) {
+      const record = await this.#query(other);
+      if (record === "failed") return record;
+      if (record?.data !== data) return false;
+    }
+    return true;
+  }
+
+  async #query(name: string): Promise<TextRecord | "failed" | undefined> {
+    const { options, dnsClient, transfer, tasks, state } = this.#context;
+    const verdict = await dnsClient.query({
+      name,
+      type: "TXT",
+      servers: orderedServers(state()),
+      deadlineMs: options.deadlineMs,
+      signal: tasks.signal,
+      key: transfer.sharedKey,
+    });
+    if (verdict.state !== "answered" || verdict.outcome === "referral") return "failed";
+    return verdict.records.find(({ type }) => type === "TXT");
   }
 
   #onMissing(host: string): void {

@@ -38,6 +38,11 @@ export interface PeerSessionState {
   readonly servesView: boolean;
   /** Whether the peer authenticated at the last "not transferable" check. A timeout does not change it. */
   readonly isPolledWithKey: boolean;
+  /**
+   * Whether the last serial check since the peer was unreachable got an unsigned answer and no signed one. A peer that is starting
+   * returns an error instead, and may not have loaded its key yet.
+   */
+  readonly lacksKey: boolean;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
   readonly polledSerial: number | undefined;
   /** Whether the latest fetch mode other than `undecided` was `polling`. */
@@ -120,6 +125,7 @@ export const initialPeerSessionState: PeerSessionState = {
   hasSignedNotify: false,
   servesView: false,
   isPolledWithKey: false,
+  lacksKey: false,
   polledSerial: undefined,
   wasPolled: false,
 };
@@ -201,11 +207,14 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
         isPolledWithKey: check.isAuthenticated,
+        lacksKey: !check.isAuthenticated && check.server !== undefined,
       };
       // The current round signs its queries, so each of them would time out before it is retried without the key.
       if (state.isPolledWithKey && !check.isAuthenticated)
         return step({ ...next, isReconfigured: true }, { do: "report declared hosts" }, { do: "poll now" });
-      return input.isViewDropped ? step(next, { do: "report declared hosts" }) : step(next);
+      const isServing = state.fetch.mode === "polling" && state.fetch.isServing === true;
+      const isChanged = input.isViewDropped || (isServing && next.lacksKey && !state.lacksKey);
+      return isChanged ? step(next, { do: "report declared hosts" }) : step(next);
     }
     case "unreachable": {
       const next = { ...afterFailure(state, atMs), servesView: false };
@@ -279,7 +288,7 @@ function failAllHosts(state: PeerSessionState, reason: string, order: number): P
   const stop = { do: "stop host polling" } as const;
   if (state.fetch.mode === "undecided" && state.fetch.areHostsFailed) return step(state, stop);
   const fetch: FetchState = { mode: "undecided", areHostsFailed: true };
-  return step({ ...state, fetch }, stop, { do: "fail all hosts", reason, order });
+  return step({ ...state, fetch, lacksKey: false }, stop, { do: "fail all hosts", reason, order });
 }
 
 function afterResponse(state: PeerSessionState, atMs: number): PeerSessionState {

@@ -73,6 +73,19 @@ test("a peer that gets the key later is transferred after its first signed NOTIF
   assert.equal(harness.authentications.count, 1);
 });
 
+test("a starting peer that answers for its hosts before it has loaded the key may still declare hosts", async () => {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const peer = await startPeer(harness, {});
+  peer.publish(new Map([[app, ["192.0.2.1"]]]));
+  peer.isViewReady = false;
+  harness.session.setServers([peerServer]);
+  await harness.advance(5_000);
+  assert.deepEqual([harness.seen(app), harness.session.areDeclaredHostsKnown], ["fresh 192.0.2.1", false]);
+  peer.isViewReady = true;
+  await harness.advance(2 * periodMs);
+  assert.equal(harness.declaredHostsChanges.at(-1), true);
+});
+
 test("a peer that was starting when the key was tried is transferred after its first NOTIFY, signed or not", async () => {
   const hosts = hostNames(2_000);
   const harness = openPeerHarness(hosts, { key: fleetKey() });

@@ -215,9 +215,9 @@ export class PeerSession {
    * A peer that is starting, or whose transfers fail, is polled too, but may still declare hosts.
    */
   get areDeclaredHostsKnown(): boolean {
-    const { fetch, isPolledWithKey } = this.#state;
+    const { fetch, lacksKey } = this.#state;
     if (this.#transfer.view.serial !== undefined) return true;
-    return fetch.mode === "polling" && fetch.isServing === true && !isPolledWithKey;
+    return fetch.mode === "polling" && fetch.isServing === true && (lacksKey || !this.#checker.canTransfer);
   }
 
   /** Sets the peer's DNS servers and polls at once if they changed. An empty list makes the peer unreachable. */

@@ -206,23 +206,38 @@ test("every replica follows the policy of a host that only an oversized peer has
     assert.equal(fleet.clusters.get(tag)!.authority.zone(zone)!.recordSetsOf(`solo.${zone}`)[0]?.ttl, 77);
 });
 
+test("every replica keeps a host that is unhealthy at an oversized peer when its local Gslb is deleted", async () => {
+  const { fleet, deleteGslb, answers, restart } = await openWithOversizedPeer();
+  await fleet.setReady("us", "both", false);
+  await restart("eu2");
+  await deleteGslb("eu", "both");
+  await fleet.setReady("us", "both", true);
+  await fleet.pass(5_000);
+  assert.deepEqual(answers("both"), ["us", "us"]);
+});
+
 test("an oversized peer's wildcard does not declare the hosts below it", async () => {
-  const { fleet, deleteGslb } = await openWithOversizedPeer();
-  for (const [tag, label] of [
-    ["us", "*.apps"],
-    ["eu", "shop.apps"],
-  ] as const) {
+  const { fleet, deleteGslb, answers } = await openWithOversizedPeer();
+  const setLabels = async (tag: string, ...labels: string[]) => {
     const defaultBackend = { service: { name: "both", port: { number: 80 } } };
-    const body = { spec: { defaultBackend, rules: [{ host: `${label}.${zone}` }] } };
+    const body = { spec: { defaultBackend, rules: labels.map((label) => ({ host: `${label}.${zone}` })) } };
     const { client } = fleet.clusters.get(tag)!;
     await fleet.complete(
       client.patch(ingressType, { namespace: "demo", name: "both" }, { type: "merge", body }),
     );
-  }
-  await fleet.pass(60_000);
+  };
+  await setLabels("us", "*.apps", "gone.apps", "sick", "*.sick");
+  await setLabels("eu", "local.apps", "gone.apps", "sick");
+  await fleet.pass(40_000);
   await deleteGslb("eu", "both");
-  for (const tag of ["eu", "eu2"])
-    assert.deepEqual(fleet.clusters.get(tag)!.authority.zone(zone)!.recordSetsOf(`shop.apps.${zone}`), []);
+  assert.deepEqual([...answers("local.apps"), ...answers("gone.apps")], ["NXDOMAIN", "NXDOMAIN", "us", "us"]);
+  await fleet.setReady("us", "both", false);
+  await setLabels("us", "*.apps", "sick", "*.sick");
+  await fleet.pass(400_000);
+  assert.deepEqual(
+    [...answers("gone.apps"), ...answers("sick")],
+    ["NXDOMAIN", "NXDOMAIN", "NODATA", "NODATA"],
+  );
 });
 
 test("a replica withdraws hosts that it admitted by itself while the leader goes on refusing them", async () => {
