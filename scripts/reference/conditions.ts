@@ -135,8 +135,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "TooComplex",
         "False",
-        "The referenced object or the selector is [too complex](../limits.md#complex-references) to resolve.",
-        "Simplify it, or split it between several Gslbs.",
+        "The referenced object or the selector is [too complex](../limits.md#complex-references) to resolve, or its new Services exceed the [memory budget](../budget.md).",
+        "Simplify it, or split it between several Gslbs. For the budget, follow the `Accepted` condition.",
       ],
       [
         "RefNotPermitted",
@@ -651,7 +651,7 @@ const zoneConditions: readonly Condition[] = [
       [
         "TransferFailed",
         "False",
-        "Zone transfers from a peer fail. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered.",
+        "Zone transfers from a peer fail. Failover still works over UDP, but new hosts without a Gslb in this cluster are not discovered.",
         "Expose the peer's DNS port over TCP. If transfers return an old serial, restart the peer's outdated replica.",
       ],
     ],

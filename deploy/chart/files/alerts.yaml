@@ -170,7 +170,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Zone {{ $labels.zone }} of peer {{ $labels.geotag }} is too large to transfer"
-          description: Hosts that only that peer has are not discovered. Run meridian status for the limit.
+          description: New hosts that only that peer has are not discovered. Run meridian status for the limit.
           runbook_url: "docs/runbook.md#meridianpeertoolarge"
       - alert: MeridianInternalError
         # A series starts at the first failure, which increase() does not see.

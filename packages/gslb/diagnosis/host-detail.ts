@@ -60,7 +60,7 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
     const { explanation } = clusters[at]!;
     return explanation !== undefined && (requested !== host || explanation.gslb === undefined);
   };
-  const refusal = refusedGslbHint(requested, facts.filter(isWithoutOwnGslb));
+  const refusal = refusedObjectHint(requested, facts.filter(isWithoutOwnGslb));
   const common = { host, answer, reason: refusal ? `${reason}; ${refusal}` : reason, ...headline, clusters };
   const ignored = facts.flatMap((cluster) =>
     cluster.state === "reachable" ? ignoredGslbProblems(cluster, host) : [],
@@ -110,10 +110,10 @@ export function hostDetail(host: string, facts: readonly ClusterFacts[], request
 }
 
 /** A refused host is not tracked, so it looks like any other name that a wildcard or a peer's Gslb answers. */
-function refusedGslbHint(name: string, clusters: readonly ClusterFacts[]): string | undefined {
+function refusedObjectHint(name: string, clusters: readonly ClusterFacts[]): string | undefined {
   for (const cluster of clusters) {
     const hint = overBudgetHint(cluster.published?.overBudget?.filter(({ kind }) => kind !== "Zone"));
-    if (hint !== undefined) return `if ${cluster.name} should serve ${name} itself, ${hint}`;
+    if (hint !== undefined) return `if ${name} should have records of its own in ${cluster.name}, ${hint}`;
   }
   return undefined;
 }

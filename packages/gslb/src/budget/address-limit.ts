@@ -54,31 +54,36 @@ export function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): Exp
   };
 }
 
-/**
- * Each family keeps a usable public and a usable private address if it has them, so that no client is left without an answer.
- * The served addresses follow, and then further ones of the family that has fewer. Beyond `includedAddresses` of each, IPv4 comes
- * first, because it costs less. Unusable addresses get the room that is left.
- */
-function keptAddresses({ A, AAAA }: FamilyTargets, limit: AddressLimit): FamilyTargets {
-  if (A.length + AAAA.length <= limit.count) return { A, AAAA };
-  const { isUsable } = limit;
-  const served = new Set(limit.preferred);
+function keptAddresses(
+  { A, AAAA }: FamilyTargets,
+  { preferred, isUsable, count }: AddressLimit,
+): FamilyTargets {
+  if (A.length + AAAA.length <= count) return { A, AAAA };
+  const served = new Set(preferred);
   const servedFirst = (addresses: readonly string[]): readonly string[] => [
     ...new Set([...addresses.filter((address) => served.has(address)), ...addresses]),
   ];
-  const rank = (family: readonly string[]): readonly { address: string; place: number }[] => {
-    const preferred = inOrderOfPreference(servedFirst(family), isUsable);
-    const [first = "", second = ""] = preferred;
-    const essential = isPrivateAddress(first) === isPrivateAddress(second) ? [first] : [first, second];
-    const placeOf = (address: string, at: number): number => {
-      if (!isUsable(address)) return includedAddresses + (served.has(address) ? 1 : 2);
-      if (essential.includes(address)) return -2;
-      return served.has(address) ? -1 : Math.min(at, includedAddresses);
-    };
-    return servedFirst(preferred).map((address, at) => ({ address, place: placeOf(address, at) }));
-  };
-  const ranked = [...rank(A), ...rank(AAAA)].sort((a, b) => a.place - b.place);
-  const kept = new Set(ranked.slice(0, limit.count).map(({ address }) => address));
+  const usable = [A, AAAA].map((family) =>
+    inOrderOfPreference(servedFirst(family.filter(isUsable)), isUsable),
+  );
+  const ranked = new Set([
+    ...usable.flatMap(essentialAddresses),
+    ...usable.flat().filter((address) => served.has(address)),
+    // The cost of a host includes this many of each family. Further IPv6 addresses cost more than IPv4 ones.
+    ...Array.from({ length: includedAddresses }, (_, at) =>
+      usable.flatMap((family) => family[at] ?? []),
+    ).flat(),
+    ...usable.flat(),
+    ...servedFirst([...A, ...AAAA]),
+  ]);
+  const kept = new Set([...ranked].slice(0, count));
   const isKept = (address: string): boolean => kept.has(address);
   return { A: A.filter(isKept), AAAA: AAAA.filter(isKept) };
+}
+
+/** The first public and the first private address, without which some clients would get no answer. */
+function essentialAddresses(family: readonly string[]): readonly string[] {
+  return [family.find((address) => !isPrivateAddress(address)), family.find(isPrivateAddress)].filter(
+    (address) => address !== undefined,
+  );
 }

@@ -14,17 +14,23 @@ export function withLastServices<S extends GslbServer>(
 ): readonly S[] {
   const listed = listedServices(status);
   return servers.map((server) => {
-    const last = listed(server);
-    const current = server.services ?? [];
+    const [current, last] = [server.services ?? [], listed(server)];
     // A status lists no Services during an outage of the proxy. Without any, the host could never recover.
-    return { ...server, services: last.length === 0 ? current.slice(0, 1) : keptServices(current, last) };
+    return {
+      ...server,
+      services: keptServices(current, last.length > 0 ? last : permitted(current).slice(0, 1)),
+    };
   });
 }
 
 /** Whether a host would keep only its first Service, because its proxy is down or has just recovered. */
 export function hasRecoveringHost(servers: readonly GslbServer[], status: GslbStatus | undefined): boolean {
   const listed = listedServices(status);
-  return servers.some((server) => (server.services?.length ?? 0) > 1 && listed(server).length === 0);
+  return servers.some((server) => listed(server).length === 0 && permitted(server.services ?? []).length > 1);
+}
+
+function permitted(services: readonly ServiceRef[]): readonly ServiceRef[] {
+  return services.filter(({ isRefused = false }) => !isRefused);
 }
 
 function listedServices(status: GslbStatus | undefined): (server: GslbServer) => readonly ServiceRef[] {
@@ -37,7 +43,7 @@ function keptServices(current: readonly ServiceRef[], last: readonly ServiceRef[
   // Comparing the names first saves building a key for each of up to 100,000 new backends.
   const [names, keys] = [new Set(last.map(({ name }) => name)), new Set(last.map(objectKey))];
   const kept = current.filter((service) => names.has(service.name) && keys.has(objectKey(service)));
-  if (kept.length === 0) return last.slice(0, hostServicesMax);
+  if (kept.length === 0 && last.length > 0) return last.slice(0, hostServicesMax);
   // A status never lists refused Services. One is enough to fail a health policy that needs all of them.
   const refused = current.find(({ isRefused }) => isRefused === true);
   return refused === undefined || kept.includes(refused) ? kept : [...kept, refused];

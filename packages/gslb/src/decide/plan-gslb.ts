@@ -260,7 +260,8 @@ function* hostStatuses(
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
-    // Used if the reference fails later, so only Services that can be reached are listed. Once it has failed, they must outlast an outage.
+    // Used if the reference fails later, so only Services that can be reached are listed.
+    // While it is unresolved, they stay during an outage, so that the host can recover.
     const isCutOff = outage !== undefined && reference.kind === "resolved";
     const reachable = services.filter(({ isRefused = false }) => !isRefused && !isCutOff);
     servers.push({
@@ -302,7 +303,7 @@ function lastServers({ gslb, reference }: GslbSnapshot): readonly Server[] {
         host,
         services: services.slice(0, hostServicesMax),
         isServedWithoutService: wasHealthy && services.length === 0,
-        // A host without Services could not recover, because only its last health shows that it needs none.
+        // Skip hosts without Services: once unhealthy, they could not recover.
         ...(services.length > 0 && proxyHealth),
       },
     ];
@@ -321,7 +322,7 @@ function inheritedSettings({ stored, addressFilter }: GslbSnapshot): InheritedSe
 export function usableAddresses(snapshot: GslbSnapshot): AddressTest {
   const { gslb, reference } = snapshot;
   const { addressFilter } = annotatedSettings(gslb, inheritedSettings(snapshot));
-  const servers = reference.kind === "resolved" ? reference.servers : [];
+  const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
   return usabilityTest(servers, addressFilter && addressTest(addressFilter));
 }
 

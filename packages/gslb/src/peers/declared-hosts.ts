@@ -1,3 +1,4 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import { addressFamilies } from "../names/address-family.ts";
 import { nameLengthMax } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -7,21 +8,20 @@ import { NotifyThrottle } from "./notify-throttle.ts";
 import { orderedServers } from "./peer-session-state.ts";
 import type { SessionContext } from "./session-context.ts";
 
-interface TextRecord {
-  readonly data: string;
-  readonly ttl: number;
-}
-
+/** The TXT record by which a peer declares a host. */
 interface Declaration {
   readonly policyText: string;
   readonly ttl: number;
-  readonly policy: PublishedPolicy | undefined;
 }
 
-/** A withdrawn host is not discovered again without a transfer, so a Gslb that is recreated within this time keeps it. */
+type Lookup = Declaration | "missing" | "failed";
+
+/** The delay before a host that the peer no longer declares is withdrawn. After that, only a transfer restores it. */
 const removalDelayMs = 300_000;
-/** Longer policies are not polled, because the peer's memory limit does not cover them. */
-const policyLengthMax = 512;
+/** Longer records are discarded, because a host's estimate for each peer does not cover them. */
+const policyLengthMax = 2_048;
+/** Declarations have their own queue, so that they do not delay the queries for targets. */
+const parallelHosts = 16;
 
 /**
  * The hosts that a peer declares, and their policies. They come from its transferred view. While transfers fail, the declarations
@@ -34,8 +34,10 @@ export class DeclaredHosts {
   readonly #polled = new Map<string, Declaration | undefined>();
   /** In monotonic milliseconds. */
   readonly #missingSince = new Map<string, number>();
-  /** The next host usually has the same. */
-  #last: Declaration | undefined;
+  readonly #queue = new Set<string>();
+  /** By TTL and text. Thousands of hosts share a few policies. */
+  readonly #policies = new Map<string, PublishedPolicy | undefined>();
+  #workers = 0;
 
   constructor(context: SessionContext) {
     const { runtime, options, tasks } = context;
@@ -61,8 +63,11 @@ export class DeclaredHosts {
   }
 
   policy(host: string): PublishedPolicy | undefined {
-    if (this.#polled.has(host)) return this.#polled.get(host)?.policy;
-    return this.#context.transfer.view.policy(host);
+    if (!this.#polled.has(host)) return this.#context.transfer.view.policy(host);
+    const declaration = this.#polled.get(host);
+    if (declaration === undefined) return undefined;
+    const { policyText, ttl } = declaration;
+    return getOrInsert(this.#policies, `${ttl} ${policyText}`, () => parsePublishedPolicy(policyText, ttl));
   }
 
   /** Whether `has` is known for this host even without a transfer. */
@@ -70,26 +75,21 @@ export class DeclaredHosts {
     return this.#polled.has(host);
   }
 
-  /** Queries a host's declaration if transfers fail. Call it after the peer has answered for the host's targets. */
-  async poll(host: string): Promise<void> {
+  /** Queries a host's declaration in the background if transfers fail. Call it after the peer has answered for its targets. */
+  poll(host: string): void {
     if (!this.#isPolling) return;
-    const name = publishedName(host, this.#context.options.zone);
-    const record = await this.#query(name);
-    if (record === "failed") return;
-    // A wildcard supplies no `localtargets-` names.
-    const isMissing =
-      record === undefined || (!this.#hasTargets(host) && (await this.#isOfWildcard(name, record)));
-    if (!this.#isPolling || isMissing === "failed") return;
-    if (record === undefined || isMissing) return this.#onMissing(host);
-    this.#missingSince.delete(host);
-    if (record.data.length <= policyLengthMax) this.#set(host, this.#declaration(record.data, record.ttl));
+    this.#queue.add(host);
+    if (this.#workers >= parallelHosts) return;
+    this.#workers += 1;
+    this.#context.tasks.start("peer declarations", () => this.#work().finally(() => (this.#workers -= 1)));
   }
 
   /** Forgets the hosts that are no longer tracked, except removed ones that the outdated view would bring back. */
   prune(): void {
     const { options, transfer } = this.#context;
-    for (const host of this.#missingSince.keys())
-      if (!options.views.has(host)) this.#missingSince.delete(host);
+    this.#policies.clear();
+    for (const hosts of [this.#missingSince, this.#queue])
+      for (const host of hosts.keys()) if (!options.views.has(host)) hosts.delete(host);
     for (const [host, declaration] of this.#polled) {
       const hidesView = declaration === undefined && transfer.view.declares(host);
       if (!options.views.has(host) && !hidesView) this.#polled.delete(host);
@@ -98,8 +98,8 @@ export class DeclaredHosts {
 
   /** Called when the view is up to date again, or the peer no longer authenticates. */
   clear(): void {
-    this.#polled.clear();
-    this.#missingSince.clear();
+    for (const each of [this.#polled, this.#missingSince, this.#queue, this.#policies])
+      if (each.size > 0) each.clear();
   }
 
   get #isPolling(): boolean {
@@ -107,37 +107,45 @@ export class DeclaredHosts {
     return transfer.failure !== undefined && state().fetch.mode !== "transfer";
   }
 
-  /** A wildcard host's record is returned for any name below it that does not exist, including the children of this name. */
-  async #isOfWildcard(name: string, { data }: TextRecord): Promise<boolean | "failed"> {
-    const [child, sibling] = [`-.${name}`, `*${name.slice(name.indexOf("."))}`];
-    // The child alone would also match a wildcard host below this name.
-    for (const other of child.length <= nameLengthMax ? [child, sibling] : [sibling]) {
-      const record = await this.#query(other);
-      if (record === "failed") return record;
-      if (record?.data !== data) return false;
+  async #work(): Promise<void> {
+    for (const host of this.#queue) {
+      this.#queue.delete(host);
+      if (!this.#isPolling) continue;
+      const found = await this.#lookUp(host);
+      if (this.#isPolling && found !== "failed") this.#record(host, found);
     }
-    return true;
   }
 
-  async #query(name: string): Promise<TextRecord | "failed" | undefined> {
+  async #lookUp(host: string): Promise<Lookup> {
+    const name = publishedName(host, this.#context.options.zone);
+    const found = await this.#query(name);
+    // A host with targets is declared, because `localtargets-` names never match a wildcard.
+    if (typeof found === "string" || this.#hasTargets(host)) return found;
+    // If the record is a wildcard host's, it is also returned for a child of this name, and for the wildcard beside it.
+    const [child, sibling] = [`-.${name}`, `*${name.slice(name.indexOf("."))}`];
+    for (const other of child.length <= nameLengthMax ? [child, sibling] : [sibling]) {
+      const compared = await this.#query(other);
+      if (compared === "failed") return compared;
+      if (compared === "missing" || compared.policyText !== found.policyText) return found;
+    }
+    return "missing";
+  }
+
+  async #query(name: string): Promise<Lookup> {
     const { options, dnsClient, transfer, tasks, state } = this.#context;
+    const key = transfer.sharedKey;
+    if (key === undefined) return "failed";
     const verdict = await dnsClient.query({
       name,
       type: "TXT",
       servers: orderedServers(state()),
       deadlineMs: options.deadlineMs,
       signal: tasks.signal,
-      key: transfer.sharedKey,
+      key,
     });
     if (verdict.state !== "answered" || verdict.outcome === "referral") return "failed";
-    return verdict.records.find(({ type }) => type === "TXT");
-  }
-
-  #onMissing(host: string): void {
-    const nowMs = this.#context.runtime.clock.monotonicMs();
-    const sinceMs = this.#missingSince.get(host) ?? nowMs;
-    this.#missingSince.set(host, sinceMs);
-    if (nowMs - sinceMs >= removalDelayMs) this.#set(host, undefined);
+    const record = verdict.records.find(({ type }) => type === "TXT");
+    return record === undefined ? "missing" : { policyText: record.data, ttl: record.ttl };
   }
 
   #hasTargets(host: string): boolean {
@@ -145,10 +153,15 @@ export class DeclaredHosts {
     return addressFamilies.some((family) => views.lastRecorded({ host, family, geoTag })?.state === "fresh");
   }
 
-  #declaration(policyText: string, ttl: number): Declaration {
-    if (this.#last?.policyText !== policyText || this.#last.ttl !== ttl)
-      this.#last = { policyText, ttl, policy: parsePublishedPolicy(policyText, ttl) };
-    return this.#last;
+  #record(host: string, found: Declaration | "missing"): void {
+    if (found === "missing") {
+      const nowMs = this.#context.runtime.clock.monotonicMs();
+      const sinceMs = getOrInsert(this.#missingSince, host, () => nowMs);
+      if (nowMs - sinceMs >= removalDelayMs) this.#set(host, undefined);
+      return;
+    }
+    this.#missingSince.delete(host);
+    if (found.policyText.length <= policyLengthMax) this.#set(host, found);
   }
 
   #set(host: string, declaration: Declaration | undefined): void {

@@ -52,7 +52,7 @@ export interface HostPollerOptions extends PeerTimeouts {
   /** Whether to query a host's report along with its targets. */
   readonly hasReport: (host: string) => boolean;
   /** Called once both queries for a host are answered. */
-  readonly pollDeclaration: (host: string) => Promise<void>;
+  readonly onComplete: (host: string) => void;
   readonly viewOf: (host: string, family: AddressFamily) => PeerView | undefined;
   readonly namespaceOf: (host: string) => string;
   /** Whether the host is still tracked. It can be removed while its query is queued. */
@@ -315,7 +315,7 @@ export class HostPoller {
 
   #query(host: string, key: TsigKey | undefined): HostQuery {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
-    const { zone, hasReport, viewOf, pollDeclaration } = this.#options;
+    const { zone, hasReport, viewOf, onComplete } = this.#options;
     const order = nextOrder();
     const endpoints = servers();
     const sentAtMs = (this.#lastSentAtMs = clock.monotonicMs());
@@ -353,9 +353,9 @@ export class HostPoller {
       order,
       key,
       isResponsive: a.then((isAnswered) => this.#trackResult(isAnswered, { order, sentAtMs })),
-      isComplete: Promise.all([a, aaaa]).then(async (both) => {
+      isComplete: Promise.all([a, aaaa]).then((both) => {
         const isComplete = both.every(Boolean);
-        if (isComplete) await pollDeclaration(host);
+        if (isComplete) onComplete(host);
         return isComplete;
       }),
     };

@@ -76,7 +76,7 @@ export class ViewFetcher {
         return checker.requiresAuthentication ? transfer.key : transfer.sharedKey;
       },
       hasReport: (host) => options.views.hasReport(host),
-      pollDeclaration: (host) => declaredHosts.poll(host),
+      onComplete: (host) => declaredHosts.poll(host),
       viewOf: (host, family) => options.views.lastRecorded({ host, family, geoTag: options.geoTag }),
       namespaceOf: (host) => options.views.namespaceOf(host),
       isTracked: (host) => options.views.has(host),

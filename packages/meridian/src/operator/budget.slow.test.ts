@@ -121,7 +121,10 @@ test("explain names the refused Gslbs for a name that a wildcard answers", async
   const reason = async () => (await fleet.complete((await view()).host(`app7.${zone}`))).reason;
   assert.doesNotMatch(await reason(), /budget/);
   await setHosts("app", 500);
-  assert.match(await reason(), /if eu should serve app7\S+ itself, .* memory budget: Gslb demo\/app/);
+  assert.match(
+    await reason(),
+    /if app7\S+ should have records of its own in eu, .* memory budget: Gslb demo\/app/,
+  );
 });
 
 test("a Gslb's status counts its refused hosts until they fit", async () => {

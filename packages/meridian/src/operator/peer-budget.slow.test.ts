@@ -103,7 +103,7 @@ test("a restart keeps a peer's served hosts, although their local Gslb is refuse
   const { client } = fleet.clusters.get("eu")!;
   const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client }]));
   const { reason } = await fleet.complete(view.host(`app7.${zone}`));
-  assert.match(reason, /if eu should serve app7\S+ itself, .* memory budget: Gslb demo\/app/);
+  assert.match(reason, /if app7\S+ should have records of its own in eu, .* memory budget: Gslb demo\/app/);
   // Without the peer, only the stored hosts can be served.
   fleet.kill("us");
   await fleet.complete((await fleet.restart("eu")).ready);

@@ -110,7 +110,7 @@ function peersReachable(facts: ZoneFacts): ConditionOutcome {
       return { type, status: "False", reason: "PeerTooLarge", message };
     }
     if (failedTransfers.length > 0) {
-      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; ${transferRemedy(...failedTransfers)}`;
+      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but new hosts without a Gslb in this cluster are not discovered; ${transferRemedy(...failedTransfers)}`;
       return { type, status: "False", reason: "TransferFailed", message };
     }
     const [reason, message] =

@@ -115,6 +115,8 @@ function judge(
 export function lastProxyHealth(gslb: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
   const known = new Set(gslb.status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
   if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return {};
+  // Behind several Gateways, a host knows only the addresses that it publishes, so a withdrawn one could not return.
+  if (exposed.hosts !== undefined) return {};
   const outageOf = oncePerServices((atAddress) => {
     // The name that an address was resolved from is no longer known.
     const services =
