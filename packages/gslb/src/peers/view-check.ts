@@ -65,3 +65,12 @@ export function isWithoutView(unsigned: Verdict | undefined): boolean {
   if (unsigned?.state === "answered") return serialIn(unsigned) === undefined;
   return unsigned?.state === "refused";
 }
+
+/**
+ * Whether the response could be that of a Meridian peer that has stored no serial. It returns an authoritative NXDOMAIN before the
+ * first one, and SERVFAIL later. k8gb does not set the AA bit.
+ */
+export function mayLackSerial(unsigned: Verdict | undefined): boolean {
+  if (unsigned?.state === "answered") return unsigned.authoritative && serialIn(unsigned) === undefined;
+  return unsigned?.state === "refused" && unsigned.rcode === "SERVFAIL";
+}

@@ -70,28 +70,35 @@ test("a notified serial is fetched although the SOA query and some transfers rea
   assert.deepEqual(await check(), { serial: 10, transfers: 15 });
 });
 
-test("a peer that returns SERVFAIL authenticates, even if its unsigned response arrives first", async () => {
-  const simulation = new Simulation({ seed: 1 });
-  const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
-  const transfer = new ViewTransfer({
-    tasks: new TaskScope(log),
-    onFailureChange() {},
-    zone: zoneName,
-    clock,
-    deadlineMs: 2_000,
-    periodMs,
-    dnsClient: {
-      async query({ key }) {
-        await clock.sleep(key === undefined ? 10 : 30);
-        return { state: "refused", rcode: "SERVFAIL", server: peerServer };
+const noRecords = { records: [], authority: [], additional: [] };
+for (const [rcode, verdict] of [
+  ["SERVFAIL", { state: "refused", rcode: "SERVFAIL" }],
+  ["NXDOMAIN", { state: "answered", outcome: "nxdomain", authoritative: true, ...noRecords }],
+] as const)
+  test(`a peer that returns ${rcode} authenticates, even if its unsigned response arrives first`, async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+    const transfer = new ViewTransfer({
+      tasks: new TaskScope(log),
+      onFailureChange() {},
+      zone: zoneName,
+      clock,
+      deadlineMs: 2_000,
+      periodMs,
+      dnsClient: {
+        async query({ key }) {
+          await clock.sleep(key === undefined ? 10 : 30);
+          return { ...verdict, server: peerServer };
+        },
       },
-    },
-    transfers: { fetchZone: () => assert.fail("there is no serial to transfer") },
+      transfers: { fetchZone: () => assert.fail("there is no serial to transfer") },
+    });
+    transfer.setKey(fleetKey());
+    await simulation.complete(
+      transfer.check({ servers: [peerServer], signal: new AbortController().signal }),
+    );
+    assert.deepEqual([transfer.isAuthenticated, transfer.authentication], [true, "authenticated"]);
   });
-  transfer.setKey(fleetKey());
-  await simulation.complete(transfer.check({ servers: [peerServer], signal: new AbortController().signal }));
-  assert.deepEqual([transfer.isAuthenticated, transfer.authentication], [true, "authenticated"]);
-});
 
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {
   const simulation = new Simulation({ seed: 1 });

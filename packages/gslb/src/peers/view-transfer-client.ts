@@ -27,6 +27,7 @@ import {
   classifyResponses,
   isSigned,
   isWithoutView,
+  mayLackSerial,
   type SerialResponses,
   type ViewCheck,
 } from "./view-check.ts";
@@ -61,8 +62,8 @@ const applyingDueMs = 3_000;
 /** For this long after a signed SOA response, a notified serial is transferred from that server without another query. */
 const soaReuseMs = 1_000;
 /**
- * How long to wait for the signed response after an unsigned SERVFAIL. A peer that cannot store a serial sends one, and must not
- * lose its declared hosts. A peer that is starting may not have loaded the key yet, and must be polled soon.
+ * How long to wait for the signed response of a peer that may only lack a serial, so that it does not lose its declared hosts.
+ * One without the key gives no valid response, and must be polled soon.
  */
 const signedResponseMs = 500;
 /** Backoff for a view that was too large. Each attempt downloads as much as fits. */
@@ -253,7 +254,7 @@ export class ViewTransfer {
     const signed = orNothing(this.#querySerial(both, key));
     const unsigned = orNothing(this.#querySerial(both, undefined));
     const first = await Promise.race([signed, unsigned]);
-    if (first.unsigned?.state === "refused" && first.unsigned.rcode === "SERVFAIL") {
+    if (mayLackSerial(first.unsigned)) {
       const timeout = orNothing(this.#options.clock.sleep(signedResponseMs, abort.signal).then(() => ({})));
       return { ...first, ...(await Promise.race([signed, timeout])) };
     }

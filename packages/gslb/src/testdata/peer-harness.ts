@@ -11,7 +11,7 @@ import {
   type TransferServer,
   type TsigKey,
 } from "@meridian/dns";
-import { silentLogger, type Endpoint } from "@meridian/runtime";
+import { silentLogger, type AnswerDatagram, type Endpoint } from "@meridian/runtime";
 import { Simulation, type LinkConditions, type SimNode } from "@meridian/runtime/sim";
 import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerMemory } from "../peers/peer-memory.ts";
@@ -124,11 +124,23 @@ export class PeerReplica {
 
   /** Listens on the given addresses, which must belong to the node. */
   async serve(...addresses: readonly string[]): Promise<void> {
+    const { network } = this.node.runtime;
     await serveDns(this.node.runtime, {
+      // A peer without a view stands for k8gb, which never sets the AA bit.
+      serveUdp: (options) =>
+        network.serveUdp(this.#hasView ? options : { ...options, answer: withoutAa(options.answer) }),
       authority: this.authority,
       listen: addresses.map((address) => ({ address, port: 53 })),
     });
   }
+}
+
+function withoutAa(answer: AnswerDatagram): AnswerDatagram {
+  return (...query) => {
+    const [length, output] = [answer(...query), query[4]];
+    output[2]! &= ~0x04;
+    return length;
+  };
 }
 
 /** A session with one peer, and a record of its network traffic and callbacks. */
