@@ -39,8 +39,8 @@ export interface PeerSessionState {
   /** Whether the peer authenticated at the last "not transferable" check. A timeout does not change it. */
   readonly isPolledWithKey: boolean;
   /**
-   * Whether the last serial check since the peer was unreachable got an unsigned answer and no signed one. A peer that is starting
-   * returns an error instead, and may not have loaded its key yet.
+   * Whether the last serial check since the peer was unreachable got an unsigned answer and no signed one. An error does not
+   * count, because it may come from a starting peer that has not loaded its key yet.
    */
   readonly lacksKey: boolean;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
