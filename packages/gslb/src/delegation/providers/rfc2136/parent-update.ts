@@ -84,8 +84,9 @@ function drainChanges(zone: DelegatedZone, present: ParentSet | undefined): Pare
   const { loadBalancedZone: name, ownNameServer: own } = zone;
   const changes = [{ kind: "deleteRecord", name, type: "NS", data: `${own}.` }] as const;
   if (present === undefined) return { prerequisites: [], changes };
-  if (present.data.every((server) => server === own)) return serverChanges(zone, present);
+  // An empty set is left alone too, because `NameServerTracker` decides which drained cluster restores its record.
   if (!present.data.includes(own)) return { prerequisites: [], changes: [] };
+  if (present.data.length === 1) return serverChanges(zone, present);
   const data = present.data.map((server) => `${server}.`);
   return { prerequisites: [{ kind: "setEquals", name, type: "NS", data }], changes };
 }

@@ -240,6 +240,12 @@ test("each parent zone has its own key, from a reloaded file or from Secrets", a
   assert.deepEqual(logged, ["failed to load the RFC 2136 key file"]);
 });
 
+test("a drained cluster does not add its NS record to an empty set", async () => {
+  const { sim, setOf, provider } = await openParent();
+  await sim.complete(provider("us").ensure({ ...us, isDrained: true }, signal));
+  assert.deepEqual([setOf(child, "NS").slice(1), setOf(nameServer("us"), "A")], [[], ["30", "198.51.100.1"]]);
+});
+
 test("clusters that are drained at the same time keep their glue, and one keeps its NS record", async () => {
   const { sim, setOf, provider } = await openParent();
   const [atEu, atUs] = [provider("eu"), provider("us")];
