@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serveDns } from "@meridian/dns";
+import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
 import {
@@ -12,6 +13,17 @@ import {
   zoneName,
 } from "../testdata/peer-harness.ts";
 import { ViewTransfer, type ViewTransferOptions } from "./view-transfer-client.ts";
+
+function commonOptions({ clock, log }: Pick<Runtime, "clock" | "log">) {
+  return {
+    tasks: new TaskScope(log),
+    onFailureChange() {},
+    zone: zoneName,
+    clock,
+    deadlineMs: 2_000,
+    periodMs,
+  };
+}
 
 const answersSerial: ViewTransferOptions["dnsClient"] = {
   query: ({ name, type }) =>
@@ -32,12 +44,7 @@ test("a notified serial is fetched although the SOA query and some transfers rea
   const serials = [7, 7, 7, 8];
   let transfers = 0;
   const transfer = new ViewTransfer({
-    tasks: new TaskScope(log),
-    onFailureChange() {},
-    zone: zoneName,
-    clock,
-    deadlineMs: 2_000,
-    periodMs,
+    ...commonOptions({ clock, log }),
     dnsClient: answersSerial,
     transfers: {
       async fetchZone({ haveSerial }) {
@@ -79,12 +86,7 @@ for (const [rcode, verdict] of [
     const simulation = new Simulation({ seed: 1 });
     const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
     const transfer = new ViewTransfer({
-      tasks: new TaskScope(log),
-      onFailureChange() {},
-      zone: zoneName,
-      clock,
-      deadlineMs: 2_000,
-      periodMs,
+      ...commonOptions({ clock, log }),
       dnsClient: {
         async query({ key }) {
           await clock.sleep(key === undefined ? 10 : 30);
@@ -105,12 +107,7 @@ test("a slow transfer times out after one polling interval, and the peer is poll
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   let transfers = 0;
   const options: ViewTransferOptions = {
-    tasks: new TaskScope(log),
-    onFailureChange() {},
-    zone: zoneName,
-    clock,
-    deadlineMs: 2_000,
-    periodMs,
+    ...commonOptions({ clock, log }),
     dnsClient: answersSerial,
     transfers: {
       fetchZone: ({ signal, onStart }) =>
@@ -178,12 +175,7 @@ test("a signed response that arrives after the key was removed does not authenti
   const simulation = new Simulation({ seed: 1 });
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const transfer = new ViewTransfer({
-    tasks: new TaskScope(log),
-    onFailureChange() {},
-    zone: zoneName,
-    clock,
-    deadlineMs: 2_000,
-    periodMs,
+    ...commonOptions({ clock, log }),
     dnsClient: answersSerial,
     transfers: { fetchZone: () => assert.fail("nothing may be transferred without the key") },
   });
@@ -200,12 +192,7 @@ test("a notified serial needs no SOA query within a second of the last, unless i
   const requests: string[] = [];
   let [serial, isRefused] = [6, false];
   const transfer = new ViewTransfer({
-    tasks: new TaskScope(log),
-    onFailureChange() {},
-    zone: zoneName,
-    clock,
-    deadlineMs: 2_000,
-    periodMs,
+    ...commonOptions({ clock, log }),
     dnsClient: {
       query(question) {
         if (question.key !== undefined) requests.push("SOA");
