@@ -358,8 +358,8 @@ const gslbConditions: readonly Condition[] = [
       [
         "MapMissing",
         "False",
-        "The geo map's file or ConfigMap cannot be read, or the ConfigMap has no key `geo.yaml`.",
-        "Check `MERIDIAN_GEOIP_MAP` or the ConfigMap.",
+        "The geo map's file or ConfigMap cannot be read, the ConfigMap has no key `geo.yaml`, or there is too little memory to merge the map with the database.",
+        "Check `MERIDIAN_GEOIP_MAP` or the ConfigMap, or raise the memory limit.",
       ],
       ["MapUnusable", "False", "The geo map is invalid.", "Correct the entry that the message names."],
       [

@@ -180,7 +180,7 @@ for (const text of ["", "\ufeff\r\n", "# exported today\n", "networks:\n"])
     assert.equal(fixture.chosen(), "us");
     assert.match(
       fixture.problems.at(-1)![0]!.message,
-      /geo\.yaml cannot be used: it is empty .* stays in use$/,
+      /geo\.yaml cannot be used: it is empty .* stays in use until a restart$/,
     );
     fixture.map.write("{}");
     await fixture.source.refresh();
@@ -227,7 +227,12 @@ test("a database that does not fit in memory leaves the last one in use, and is 
   for (let poll = 0; poll < 30; poll++) await source.refresh();
   assert.deepEqual(
     [chosen(), source.status.problems.map(({ message }) => message)],
-    ["eu", ["the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use"]],
+    [
+      "eu",
+      [
+        "the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use until a restart",
+      ],
+    ],
   );
   await source.refresh();
   assert.deepEqual([chosen(), source.status.problems], ["us", []]);
@@ -241,4 +246,20 @@ test("a smaller database replaces one that did not fit at the next poll", async 
     await source.refresh();
   }
   assert.equal(chosen(), "us");
+});
+
+test("a map that does not fit in memory beside the database leaves the last one in use, and is tried again", async () => {
+  const { database, map, source, chosen } = open();
+  map.write("{}");
+  database.write(databaseOf("eu"));
+  await source.refresh();
+  map.write("networks:\n  192.0.0.0/8: us");
+  database.hasRoom = false;
+  await source.refresh();
+  database.hasRoom = true;
+  for (let poll = 0; poll < 30; poll++) await source.refresh();
+  const { mapEntries, problems } = source.status;
+  assert.deepEqual([chosen(), mapEntries, problems.map(({ reason }) => reason)], ["eu", 0, ["MapMissing"]]);
+  await source.refresh();
+  assert.deepEqual([chosen(), source.status.problems], ["us", []]);
 });

@@ -19,9 +19,9 @@ export interface WatchedFile {
    * previous version, which stays in memory while this one loads.
    */
   read(options?: { readonly isText: boolean; readonly heldBytes?: number }): Promise<Uint8Array>;
-  /** Called while a new database is compiled. @throws DnsError `TooLarge` unless this much more memory is free */
+  /** Called while a database is compiled. @throws DnsError `TooLarge` unless this much more memory is free */
   readonly checkMemory?: (nextBytes: number) => void;
-  /** Called after a database has been loaded or refused, with about the size of the garbage that this has left. */
+  /** Called after a database has been compiled or refused, with about the size of the garbage that this has left. */
   readonly release?: (bytes: number) => void;
 }
 
@@ -144,10 +144,13 @@ export class GeoSource {
     const mapBytes = await this.#mapFile?.changed({ isText: true });
     const heldBytes = this.#database?.byteLength ?? 0;
     const databaseBytes = await this.#databaseFile?.changed({ isText: false, heldBytes });
+    const previousMap = this.#map;
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
-    if ((hasNewMap || this.#mustPublish) && !hasNewDatabase) await this.#compileWithLastGood();
-    if (databaseBytes !== undefined) this.#options.database?.release?.(databaseBytes.length);
+    const mustRecompile = (hasNewMap || this.#mustPublish) && !hasNewDatabase;
+    if (mustRecompile) await this.#compileWithLastGood(previousMap);
+    const garbageBytes = databaseBytes?.length ?? (mustRecompile ? heldBytes : 0);
+    if (garbageBytes > 0) this.#options.database?.release?.(garbageBytes);
     const problems = this.#problems();
     const reported = JSON.stringify(problems);
     if (reported !== this.#reported) this.#options.onProblems(problems);
@@ -173,7 +176,7 @@ export class GeoSource {
 
   async #loadDatabase(bytes: Uint8Array): Promise<boolean> {
     try {
-      await this.#compile(new MmdbFile(bytes), this.#options.database?.checkMemory);
+      await this.#compile(new MmdbFile(bytes));
       this.#unusableDatabase = undefined;
       return true;
     } catch (error) {
@@ -183,19 +186,28 @@ export class GeoSource {
     }
   }
 
-  /** An inherited database may be corrupt in fields that the previous source did not read. */
-  async #compileWithLastGood(): Promise<void> {
+  /** @param previousMap the map of the current state, which stays in use if there is no room for another */
+  async #compileWithLastGood(previousMap: GeoMap | undefined): Promise<void> {
     try {
       await this.#compile(this.#database);
     } catch (error) {
+      if (isOutOfMemory(error)) {
+        // The next attempt follows when the file is read again.
+        (this.#map === previousMap ? this.#databaseFile : this.#mapFile)?.fail(error);
+        this.#map = previousMap;
+        this.#mustPublish = false;
+        return;
+      }
+      // An inherited database may be corrupt in fields that the previous source did not read.
       this.#unusableDatabase = dnsErrorText(error);
       await this.#compile(undefined);
     }
   }
 
   /** @throws DnsError `BadGeoData` or `TooLarge`, in which case the current database stays in use */
-  async #compile(database: MmdbFile | undefined, checkMemory?: WatchedFile["checkMemory"]): Promise<void> {
+  async #compile(database: MmdbFile | undefined): Promise<void> {
     const { fields, trusted, onState } = this.#options;
+    const checkMemory = database && this.#options.database?.checkMemory;
     const state = await compileGeo({ fields, database, map: this.#map, trusted }, (nextBytes = 0) => {
       checkMemory?.(nextBytes);
       return this.#clock.sleep(0);
@@ -207,7 +219,9 @@ export class GeoSource {
 
   #problems(): readonly GeoProblem[] {
     const fallback = (hasValue: boolean): string =>
-      hasValue ? "the last valid version stays in use" : "answers include all targets until it is loaded";
+      hasValue
+        ? "the last valid version stays in use until a restart"
+        : "answers include all targets until it is loaded";
     const problems: GeoProblem[] = [];
     const add = (file: ChangingFile | undefined, of: FileState): void => {
       if (file?.isMissing === true)

@@ -51,6 +51,7 @@ export class GeoWatcher implements AsyncDisposable {
       this.#warnOfMistakes(this.#source, zones);
       return this.#source.wake();
     }
+    const lastGood = this.#source?.lastGood;
     await this[Symbol.asyncDispose]();
     this.#settings = settings;
     if (settings === undefined) return;
@@ -58,6 +59,7 @@ export class GeoWatcher implements AsyncDisposable {
     const { log } = this.#runtime;
     const source: GeoSource = new GeoSource(this.#runtime, {
       ...options,
+      lastGood,
       onState: (state) => {
         this.#authority.setGeo(state);
         this.#warnOfMistakes(source, this.#zones);
