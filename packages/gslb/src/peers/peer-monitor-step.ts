@@ -62,6 +62,8 @@ export interface MonitorFacts {
   readonly isTransferred: boolean;
   /** Whether a serial check or its transfer is running. */
   readonly isChecking: boolean;
+  /** See `RelayClient.transferProblem`. */
+  readonly relayProblem?: string | undefined;
 }
 
 /** The result of a step. The effects are performed in order, after the state is stored. */
@@ -272,7 +274,7 @@ function afterGraceTimer(step: MonitorStep, name: GraceName, facts: MonitorFacts
   step = next(step, { [name]: undefined });
   if (isInGrace(step.state)) return step;
   if (isUnresponsive(step.state))
-    return declareDead(step, `no response to heartbeats, and ${graceEndings[name]}`);
+    return declareDead(step, `no response to heartbeats, and ${facts.relayProblem ?? graceEndings[name]}`);
   return isServing(step.state) ? step : refreshUntilReachable(step, facts);
 }
 

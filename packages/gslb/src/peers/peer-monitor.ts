@@ -206,6 +206,7 @@ export class PeerMonitor {
       isKeyed: checker.isKeyed,
       isTransferred: fetch.mode === "transfer",
       isChecking: checker.isChecking,
+      relayProblem: this.#relayClient.transferProblem,
     };
     const { state, effects } = monitorStep(this.#state, input, facts);
     this.#state = state;

@@ -68,6 +68,8 @@ interface Silence {
   laggingSinceMs?: number | undefined;
   /** The relays whose last transfer failed. */
   readonly failed: Set<string>;
+  /** The last failed transfer, and until when that relay's report shows that the peer is alive. */
+  lastFailure?: { readonly via: string; readonly reason: string | undefined; readonly untilMs: number };
   /** The running transfers. Retries have their own slot, or a faulty relay that responds first would block the others. */
   readonly transfers: Set<"first" | "retry">;
 }
@@ -95,6 +97,14 @@ export class RelayClient {
   constructor(options: RelayClientOptions) {
     this.#options = options;
     this.#origin = relayOrigin(options.geoTag, options.zone);
+  }
+
+  /** Why the peer cannot be followed although a relay reaches it, if that is the case. */
+  get transferProblem(): string | undefined {
+    const failure = this.#silence?.lastFailure;
+    if (failure === undefined || failure.untilMs <= this.#options.clock.monotonicMs()) return undefined;
+    const reasonText = failure.reason === undefined ? "" : ` (${failure.reason})`;
+    return `its zone cannot be transferred from ${failure.via}, which reaches it${reasonText}`;
   }
 
   /**
@@ -201,6 +211,9 @@ export class RelayClient {
     if ("failure" in result || (result.isBehind && isOverdue)) {
       // Let another relay try.
       silence.failed.add(relay.geoTag);
+      // An oversized zone is not requested again at once, so later attempts have no reason of their own.
+      const reason = ("failure" in result ? result.failure : undefined) ?? silence.lastFailure?.reason;
+      silence.lastFailure = { via: relay.geoTag, reason, untilMs: this.#validUntilMs(report, silence) };
       if (relay.geoTag === silence.current?.geoTag) silence.current = undefined;
     } else if (result.change !== undefined) {
       silence.laggingSinceMs = undefined;

@@ -295,6 +295,16 @@ test("a view that cannot be updated through any relay is dropped", async () => {
   assert.deepEqual(changes, [usDown, "fresh 192.0.2.20"]);
 });
 
+test("the verdict on a peer whose relayed zone is too large names the relay and the limit", async () => {
+  const fleet = await relayed(three, { members: { eu: { memory: new PeerMemory(2 ** 16) } } });
+  fleet.at("us").replica.publish(new Map(hostNames(500).map((host) => [host, ["192.0.2.9"]])));
+  await fleet.advance(12_000);
+  assert.match(
+    fleet.session("eu", "us").link.reason!,
+    /^no response to heartbeats, and its zone cannot be transferred from za, which reaches it \(.* MiB/,
+  );
+});
+
 test("replicas of a relay that lag behind each other never move the view back", async () => {
   const fleet = await relayed(four);
   // cz stands in for a second replica of za: both answer at both addresses, in turn.
