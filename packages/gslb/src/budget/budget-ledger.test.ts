@@ -103,7 +103,7 @@ function countingLedger() {
       return 500;
     },
   });
-  return { ledger, counts, gslb };
+  return { ledger, counts, gslb, simulation };
 }
 
 test("beside a refused object, those that fit need no allocation, and each limit still applies", () => {
@@ -128,6 +128,26 @@ test("freed memory goes to an older refused object, even if a newer one asks fir
     [ledger.request(gslb(2, 300))?.limit, ledger.request(gslb(1, 800))],
     ["namespace", undefined],
   );
+});
+
+test("a refused object's grant ends with its deletion, before the next allocation", () => {
+  const { ledger, gslb } = countingLedger();
+  assert.equal(ledger.request({ ...gslb(1, 800), kind: "DNSEndpoint" })?.grantedBytes, 500);
+  ledger.release("DNSEndpoint", "tenant/o1");
+  assert.equal(ledger.grantedBytes("DNSEndpoint", "tenant/o1"), 0);
+});
+
+test("a new grant is announced even if a request has already returned it", async () => {
+  const { ledger, gslb, simulation } = countingLedger();
+  const changed: string[] = [];
+  ledger.on("change", (_, key) => changed.push(key));
+  ledger.request(gslb(1, 800));
+  await simulation.run({ untilMs: 1_000 });
+  assert.deepEqual(changed, []);
+  ledger.release("Gslb", "tenant/o0");
+  assert.equal(ledger.request(gslb(1, 800)), undefined);
+  await simulation.run({ untilMs: 2_000 });
+  assert.deepEqual(changed, ["tenant/o1"]);
 });
 
 test("further refused Gslbs need no allocation if they take over peer-only hosts", () => {

@@ -125,6 +125,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   request(demand: Demand): RefusedObject | undefined {
     const id = idOf(demand.kind, objectKey(demand));
     const hasOnlyHeld = this.grantedBytes(demand.kind, objectKey(demand)) <= demand.heldBytes;
+    const before = this.#demands.get(id);
     this.record(demand);
     const blocked = hasOnlyHeld && this.#isOutdated ? this.#impliedRefusal(demand) : undefined;
     if (blocked !== undefined)
@@ -133,7 +134,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         grantedBytes: demand.heldBytes,
       });
     else if (this.#refused.has(id) || !this.#displacesNothing(demand)) this.#allocate();
-    this.#changed.delete(id);
+    // A changed object is about to be served with this grant. Other requests may only look up its names.
+    if (this.#demands.get(id) !== before) this.#changed.delete(id);
     return this.#refused.get(id)?.object;
   }
 
@@ -173,7 +175,11 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** 0 for an unknown object. */
   grantedBytes(kind: Demand["kind"], key: string): number {
     const id = idOf(kind, key);
-    return this.#refused.get(id)?.object.grantedBytes ?? this.#demands.get(id)?.bytes ?? 0;
+    // A refusal stays until the next allocation, even if its object has shrunk or was deleted.
+    return Math.min(
+      this.#demands.get(id)?.bytes ?? 0,
+      this.#refused.get(id)?.object.grantedBytes ?? Infinity,
+    );
   }
 
   #replace(id: string, demand: Demand | undefined): void {

@@ -212,6 +212,14 @@ test("DNSEndpoints are served oldest first up to the budget, and the same ones a
   assert.deepEqual(state(), [["192.0.2.1"], 0, 400, []]);
 });
 
+test("the room of a deleted DNSEndpoint that was served in part goes to the next one", async () => {
+  const { cluster, settle, answer, createRecords } = await open({ MERIDIAN_BUDGET_NAMESPACE_MIB: "2" });
+  await createRecords("old", 1_500);
+  await settle(cluster().client.delete(dnsEndpointType, ref("old")));
+  await createRecords("new", 500);
+  assert.deepEqual([answer("old0"), answer("new499")], [[], ["192.0.2.9"]]);
+});
+
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
   const { cluster, setHosts, createRecords } = await open();
   await setHosts("app", 60);
