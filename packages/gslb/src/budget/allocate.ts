@@ -18,7 +18,7 @@ export interface Demand {
   readonly heldBytes: number;
   /** Set if Services were added to the served hosts: `heldBytes` with only the Services in the Gslb's status. */
   readonly previousBytes?: number;
-  /** Set if the status lists no Services for a host, as during an outage of its proxy. They may not be new, so only the total limits them. */
+  /** Set if the status lists no Services for a host, as during an outage of its Gateway. They may not be new, so only the total limits them. */
   readonly isRecovering?: boolean;
   /**
    * Set if Services or settings take the served hosts to over `heldCeiling` times what they need alone. It is their size without

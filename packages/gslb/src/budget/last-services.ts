@@ -15,7 +15,7 @@ export function withLastServices<S extends GslbServer>(
   const listed = listedServices(status);
   return servers.map((server) => {
     const [current, last] = [server.services ?? [], listed(server)];
-    // A status lists no Services during an outage of the proxy. Without any, the host could never recover.
+    // A status lists no Services during an outage of the Gateway. Without any, the host could never recover.
     return {
       ...server,
       services: keptServices(current, last.length > 0 ? last : permitted(current).slice(0, 1)),
@@ -23,7 +23,7 @@ export function withLastServices<S extends GslbServer>(
   });
 }
 
-/** Whether a host would keep only its first Service, because its proxy is down or has just recovered. */
+/** Whether a host would keep only its first Service, because its Gateway is down or has just recovered. */
 export function hasRecoveringHost(servers: readonly GslbServer[], status: GslbStatus | undefined): boolean {
   const listed = listedServices(status);
   return servers.some((server) => listed(server).length === 0 && permitted(server.services ?? []).length > 1);

@@ -104,8 +104,10 @@ export interface ReferenceProblem {
 }
 
 /** The result of resolving a Gslb's reference. */
-export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
-  (
+export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> & {
+  /** What the proxies in the status show without the referenced object. If that is resolved, it is set only during an outage. */
+  readonly proxyHealth?: ProxyHealth;
+} & (
     | {
         readonly kind: "resolved";
         readonly servers: readonly Server[];
@@ -118,11 +120,7 @@ export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
         /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
         readonly isCanary?: boolean;
       }
-    | ({
-        readonly kind: "failed";
-        /** Applies to the hosts that the status lists. */
-        readonly proxyHealth?: ProxyHealth;
-      } & ReferenceFailure)
+    | ({ readonly kind: "failed" } & ReferenceFailure)
   );
 
 /** The addresses at which this cluster serves a Gslb's hosts. */

@@ -260,9 +260,8 @@ function* hostStatuses(
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
-    // Used if the reference fails later, so only Services that can be reached are listed.
-    // While it is unresolved, they stay during an outage, so that the host can recover.
-    const isCutOff = outage !== undefined && reference.kind === "resolved";
+    // The listed Services are used if the reference fails later. They are left out for an outage that would then go unnoticed.
+    const isCutOff = outage !== undefined && reference.proxyHealth?.outage === undefined;
     const reachable = services.filter(({ isRefused = false }) => !isRefused && !isCutOff);
     servers.push({
       host,
@@ -291,7 +290,6 @@ function* answeringClusters(
 
 /** After a failed lookup the hosts stay claimed as they last were, so that peers can still serve them. */
 function lastServers({ gslb, reference }: GslbSnapshot): readonly Server[] {
-  const proxyHealth = reference.kind === "failed" ? reference.proxyHealth : undefined;
   // Tenants may be able to write the status. Each repeat of a host would copy the stored records of all the others.
   const seen = new Set([""]);
   return (gslb.status?.servers ?? []).flatMap(({ host = "", services = [] }) => {
@@ -304,7 +302,7 @@ function lastServers({ gslb, reference }: GslbSnapshot): readonly Server[] {
         services: services.slice(0, hostServicesMax),
         isServedWithoutService: wasHealthy && services.length === 0,
         // Skip hosts without Services: once unhealthy, they could not recover.
-        ...(services.length > 0 && proxyHealth),
+        ...(services.length > 0 && reference.proxyHealth),
       },
     ];
   });

@@ -14,7 +14,7 @@ import { staticRecordsIn } from "../decide/static-records.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
-import { lastProxyHealth, withAddressHealth } from "../references/addresses/address-health.ts";
+import { withProxyHealth } from "../references/addresses/address-health.ts";
 import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
 import { probeFacts } from "../references/probe-facts.ts";
@@ -84,16 +84,12 @@ export class SnapshotBuilder {
     const problem = endpointProblem(endpoint, gslb);
     const exposed = this.#exposed({ gslb, resolved }, state);
     const facts = { reads: resolved.reads, exposed, lastKnown: lastAddresses(gslb.status) };
-    const { reference } = state;
     return {
       gslb,
       geoTag: sources.geoTag,
       geoTags: sources.geoTags(),
       isFleetOpen: sources.isFleetOpen ?? false,
-      reference:
-        reference.kind === "resolved"
-          ? withAddressHealth(reference, facts)
-          : { ...reference, ...(!reference.gone && { proxyHealth: lastProxyHealth(gslb, facts) }) },
+      reference: withProxyHealth(gslb, state.reference, facts),
       exposed,
       zones: sources.zones(),
       otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),

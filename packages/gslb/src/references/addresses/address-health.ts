@@ -33,6 +33,19 @@ interface Verdict extends ProxyHealth {
 
 const addressesNamedMax = 4;
 
+/** Adds the state of the proxies at a Gslb's addresses to its reference. */
+export function withProxyHealth(
+  gslb: Gslb,
+  reference: ReferenceOutcome,
+  facts: AddressFacts,
+): ReferenceOutcome {
+  if (reference.kind === "failed")
+    return reference.gone ? reference : { ...reference, proxyHealth: lastProxyHealth(gslb, facts) };
+  const judged = withAddressHealth(reference, facts);
+  const hasOutage = judged.servers.some(({ outage }) => outage !== undefined);
+  return hasOutage ? { ...judged, proxyHealth: lastProxyHealth(gslb, facts) } : judged;
+}
+
 /** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */
 export function withAddressHealth(reference: Resolved, facts: AddressFacts): Resolved {
   return facts.reads.cost.inOneStep(
@@ -109,10 +122,10 @@ function judge(
 }
 
 /**
- * Judges the addresses of a Gslb whose reference does not resolve, by the proxies that its status lists. The ports of its hosts are
+ * Judges a Gslb's addresses without its referenced object, by the proxies that its status lists. The ports of its hosts are
  * unknown, so a proxy is down only if it has no ready endpoint at all.
  */
-export function lastProxyHealth(gslb: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
+function lastProxyHealth(gslb: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
   const known = new Set(gslb.status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
   if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return {};
   // Behind several Gateways, a host knows only the addresses that it publishes, so a withdrawn one could not return.
