@@ -493,9 +493,7 @@ export class SecondaryZone implements AsyncDisposable {
     if (this.#copy === undefined) return;
     try {
       const loader = this.#startLoader();
-      const checkedAtMs = await this.#copy.read(loader.take, (fileBytes) =>
-        this.#memory?.hold(fileBytes + loader.usedBytes),
-      );
+      const checkedAtMs = await this.#copy.read(loader.take, () => this.#memory?.hold(loader.usedBytes));
       if (checkedAtMs === undefined) return;
       await this.#adopt(loader);
       this.#checkedAtMs = checkedAtMs;

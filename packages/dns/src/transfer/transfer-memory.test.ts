@@ -140,3 +140,30 @@ test("zones share the memory limit, and each leaves some of it to the others", (
   first.release();
   second.hold(2 ** 20);
 });
+
+test("a saved copy is read in parts, and only as far as the zone fits", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  await primaryNode(sim, 2, zone);
+  await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 5_000 });
+  node.restart();
+  const { disk } = node.runtime;
+  const file = (await sim.complete(disk.read("zones/p.test.axfr")))!;
+  let readBytes = 0;
+  disk.openReader = async () => ({
+    sizeBytes: file.length,
+    async read(from, length) {
+      readBytes += length;
+      return file.slice(from, from + length);
+    },
+    [Symbol.asyncDispose]: async () => {},
+  });
+  const refused = await open([at(9)], { memory: memoryOf(1), copyFolder: "zones" });
+  assert.equal(refused.state.at, "empty");
+  assert.ok(readBytes > 0 && readBytes < 2 ** 20, `${readBytes} of ${file.length} bytes`);
+  // The zone fits, but not beside its file.
+  const loaded = await open([at(9)], { memory: memoryOf(5), copyFolder: "zones" });
+  assert.deepEqual(lines(loaded.zone), lines(zone));
+});

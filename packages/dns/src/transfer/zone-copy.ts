@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Clock, Disk } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
+import { openFileReader } from "../large-files.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { concatenate } from "../message/octets.ts";
 import { nameFromText } from "../name/name.ts";
@@ -13,6 +14,8 @@ import { wholeZone } from "./transfer-server.ts";
 import { TransferWriter } from "./transfer-writer.ts";
 
 const axfr = [0, 252, 0, 1];
+/** About one message, so that the memory is checked as often as in a transfer. */
+const chunkBytes = 16 * 1024;
 const unlimited = { recordsMax: Number.POSITIVE_INFINITY, octetsMax: Number.POSITIVE_INFINITY };
 
 /**
@@ -41,14 +44,11 @@ export class ZoneCopy {
    * Streams the zone's records to `take`, SOA first, yielding to the event loop. Returns the time of the last refresh
    * in milliseconds since the epoch. If it returns `undefined`, discard the records.
    *
-   * @param onMessage called after each message with the size of the file, which is in memory
-   * @throws if the disk cannot be read, or `onMessage` throws
+   * @param onChunk called after each part of the file, which is never in memory as a whole
+   * @throws if the disk cannot be read, or `onChunk` throws
    */
-  async read(take: TakeRecord, onMessage?: (fileBytes: number) => void): Promise<number | undefined> {
-    const octets = await this.#disk.read(`${this.#path}.axfr`);
-    if (octets === undefined) return undefined;
-    const time = await this.#disk.read(`${this.#path}.checked`);
-    const checkedAtMs = time === undefined ? Number.NaN : Number(new TextDecoder().decode(time));
+  async read(take: TakeRecord, onChunk: () => void): Promise<number | undefined> {
+    await using file = await openFileReader(this.#disk, `${this.#path}.axfr`);
     const reader = new TransferReader({
       origin: nameFromText(this.#origin),
       haveSerial: undefined,
@@ -56,23 +56,24 @@ export class ZoneCopy {
       startWhole: () => take,
     });
     const slices = new WorkSlices(this.#clock);
-    const pool = new BytePool();
-    try {
-      for (const frame of new FrameReader().read(octets)) {
-        if (typeof frame === "string") return undefined;
-        const content = reader.read(readTransferMessage(frame, pool).records, frame.length);
-        onMessage?.(octets.length);
-        const pause = slices.pause();
-        if (pause !== undefined) await pause;
-        if (content?.kind !== "whole") continue;
-        // A missing time counts as expired. A future time means that the clock was set back, and counts as now.
-        return Number.isNaN(checkedAtMs) ? 0 : Math.min(checkedAtMs, this.#clock.now());
+    const [frames, pool] = [new FrameReader(), new BytePool()];
+    for (let at = 0, isWhole = false; !isWhole; at += chunkBytes) {
+      if (at >= file.sizeBytes) return undefined;
+      const chunk = await file.read(at, chunkBytes);
+      try {
+        for (const frame of frames.read(chunk)) {
+          if (typeof frame === "string") return undefined;
+          isWhole = reader.read(readTransferMessage(frame, pool).records, frame.length)?.kind === "whole";
+          if (isWhole) break;
+        }
+      } catch (error) {
+        if (error instanceof DnsError && error.code === "TooLarge") throw error;
+        return undefined;
       }
-    } catch (error) {
-      if (error instanceof DnsError && error.code === "TooLarge") throw error;
-      return undefined;
+      onChunk();
+      await slices.pause();
     }
-    return undefined;
+    return this.#readChecked();
   }
 
   /**
@@ -106,6 +107,13 @@ export class ZoneCopy {
 
   async markChecked(checkedAtMs: number): Promise<void> {
     await this.#disk.replace(`${this.#path}.checked`, new TextEncoder().encode(String(checkedAtMs)));
+  }
+
+  async #readChecked(): Promise<number> {
+    const time = await this.#disk.read(`${this.#path}.checked`);
+    const checkedAtMs = time === undefined ? Number.NaN : Number(new TextDecoder().decode(time));
+    // A missing time counts as expired. A future time means that the clock was set back, and counts as now.
+    return Number.isNaN(checkedAtMs) ? 0 : Math.min(checkedAtMs, this.#clock.now());
   }
 }
 

@@ -32,8 +32,8 @@ export class ZoneSaver {
     this.#copy = new ZoneCopy({ disk, clock, folder, origin });
   }
 
-  read(take: TakeRecord, onMessage?: (fileBytes: number) => void): Promise<number | undefined> {
-    return this.#copy.read(take, onMessage);
+  read(take: TakeRecord, onChunk: () => void): Promise<number | undefined> {
+    return this.#copy.read(take, onChunk);
   }
 
   mark(what: "time" | "content"): void {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Disk, DiskReader } from "@meridian/runtime";
+import type { DiskReader } from "@meridian/runtime";
 import { equalOctets, OctetReader, OctetWriter } from "../message/octets.ts";
 
 /** `MUJ1` in ASCII. It starts every record, so that intact records can be found after corruption. */
@@ -16,18 +16,6 @@ export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   writer.octets(checksumOf(payload));
   writer.octets(payload);
   return writer.take();
-}
-
-/** A missing journal is empty. A disk without `openReader` reads the whole file. */
-export async function openJournalReader(disk: Disk, path: string): Promise<DiskReader> {
-  const reader = await disk.openReader?.(path);
-  if (reader !== undefined) return reader;
-  const bytes = (await disk.read(path)) ?? new Uint8Array();
-  return {
-    sizeBytes: bytes.length,
-    read: async (at, length) => bytes.subarray(at, at + length),
-    [Symbol.asyncDispose]: async () => {},
-  };
 }
 
 /** Passes each intact record and its offset to `take`, with only a part of the file in memory. */

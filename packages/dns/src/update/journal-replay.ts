@@ -1,9 +1,10 @@
 import type { Clock, Disk, Logger } from "@meridian/runtime";
 import { DnsError, dnsErrorText } from "../dns-error.ts";
+import { openFileReader } from "../large-files.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import { decodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
-import { openJournalReader, scanJournal } from "./journal-record.ts";
+import { scanJournal } from "./journal-record.ts";
 import { JournaledOwners } from "./journaled-owners.ts";
 import { seenMax, type UpdateOutcome } from "./replay-cache.ts";
 
@@ -60,7 +61,7 @@ export async function replayJournal(
       throw new DnsError("TooLarge", `${problem}. The journal is unchanged`);
     }
   };
-  await using file = await openJournalReader(disk, path);
+  await using file = await openFileReader(disk, path);
   const reader = {
     sizeBytes: file.sizeBytes,
     read(at: number, length: number) {

@@ -1,11 +1,12 @@
 import type { Clock, Disk, DiskLog, Logger } from "@meridian/runtime";
+import { openFileReader } from "../large-files.ts";
 import { typeFromText } from "../message/codes.ts";
 import { concatenate } from "../message/octets.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
 import { encodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
-import { openJournalReader, scanJournal } from "./journal-record.ts";
+import { scanJournal } from "./journal-record.ts";
 import { replayJournal, type JournalContent, type ReplayOptions } from "./journal-replay.ts";
 import type { JournaledOwners } from "./journaled-owners.ts";
 import type { UpdateOutcome } from "./replay-cache.ts";
@@ -164,7 +165,7 @@ export class UpdateJournal implements AsyncDisposable {
       await replaceFile(this.#file, records());
     } catch (error) {
       // The replacement is atomic, so either the old or the new file is intact.
-      await using reader = await openJournalReader(disk, path);
+      await using reader = await openFileReader(disk, path);
       this.#bytes = (await scanJournal(reader, () => {})).wholeOctets;
       throw error;
     }
