@@ -559,3 +559,33 @@ test("a configured secondary follows NOTIFY, and serves its stored zone while th
   await using again = await serve(secondaryFolder);
   assert.equal(await ask(again.at, "www.a.test"), "192.0.2.8");
 });
+
+test("a reload that changes a secondary's primaries, key or copyFolder keeps serving the zone", async () => {
+  const listen = ["127.0.0.1:0"];
+  const zones = [{ file: "a.zone", transfers: [{ key: "k" }] }];
+  await using primary = await serve(
+    await folderWith({
+      "a.zone": zoneText("a.test"),
+      "dns.yaml": JSON.stringify({ listen, keys: [{ name: "k", secret: secrets.first }], zones }),
+    }),
+  );
+  const primaries = [{ server: `127.0.0.1:${primary.at.port}`, key: "k" }];
+  const config = (secret: string, zone: object, ...more: readonly object[]): string =>
+    JSON.stringify({
+      listen,
+      keys: [{ name: "k", secret }],
+      zones: [{ origin: "a.test", primaries, ...zone }, ...more],
+    });
+  const folder = await folderWith({ "dns.yaml": config(secrets.first, {}) });
+  await using secondary = await serve(folder);
+  await askUntil(secondary.at, "www.a.test", "192.0.2.7");
+  // The primary rejects the new secret, so the zone cannot be transferred again.
+  const changes = [{}, { primaries: [{ server: "127.0.0.1:1" }] }, { copyFolder: "copies" }];
+  for (const [round, change] of changes.entries()) {
+    await writeFile(path.join(folder, "b.zone"), zoneText("b.test", round + 1, `192.0.2.${round}`));
+    await writeFile(path.join(folder, "dns.yaml"), config(secrets.second, change, { file: "b.zone" }));
+    secondary.signal("SIGHUP");
+    await askUntil(secondary.at, "www.b.test", `192.0.2.${round}`);
+    assert.equal(await ask(secondary.at, "www.a.test"), "192.0.2.7");
+  }
+});

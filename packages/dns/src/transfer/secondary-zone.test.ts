@@ -130,6 +130,45 @@ test("a restarted secondary serves its saved copy immediately, unless it has exp
   assert.deepEqual([fourth.state.at, fourth.zone.ready], ["expired", false]);
 });
 
+test("new primaries take over at once, and do not change the served version or its expire time", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  const first = await primaryNode(sim, 2, zone);
+  const second = await primaryNode(sim, 3, makeZone(11));
+  const secondary = await open([at(2)]);
+  await sim.run({ untilMs: 1_000 });
+  first.pause();
+  secondary.refresh();
+  await sim.run({ untilMs: 1_100 });
+  secondary.reconfigure({ primaries: [at(3)] });
+  assert.deepEqual([secondary.takeNotify({ from: at(2) }), secondary.zone.ready], [false, true]);
+  await sim.run({ untilMs: 2_000 });
+  assert.equal(secondary.zone.serial, 11);
+  second.crash();
+  await sim.run({ untilMs: 200_000 });
+  secondary.reconfigure({ primaries: [at(9)] });
+  await sim.run({ untilMs: 300_000 });
+  assert.equal(secondary.state.at, "current");
+  await sim.run({ untilMs: 302_000 });
+  assert.equal(secondary.state.at, "expired");
+  assert.throws(() => secondary.reconfigure({ primaries: [] }), { code: "BadZone" });
+});
+
+test("the copy in a new folder is loaded by an empty zone, and replaced by a served one", async () => {
+  const { sim, open } = setup();
+  await primaryNode(sim, 2, makeZone(10));
+  await primaryNode(sim, 3, makeZone(11));
+  await open([at(2)], { copyFolder: "zones" });
+  const [empty, newer] = [await open([at(9)]), await open([at(3)])];
+  await sim.run({ untilMs: 1_000 });
+  empty.reconfigure({ primaries: [at(9)], copyFolder: "zones" });
+  await sim.run({ untilMs: 2_000 });
+  newer.reconfigure({ primaries: [at(9)], copyFolder: "zones" });
+  await sim.complete(newer[Symbol.asyncDispose]());
+  const restarted = await open([at(9)], { copyFolder: "zones" });
+  assert.deepEqual([empty.state.serial, newer.state.serial, restarted.state.serial], [10, 11, 11]);
+});
+
 test("a corrupt saved copy is ignored", async () => {
   const { sim, node, open } = setup();
   const zone = makeZone();

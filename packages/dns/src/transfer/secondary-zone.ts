@@ -102,13 +102,15 @@ interface Oversized {
 export class SecondaryZone implements AsyncDisposable {
   readonly zone: Zone;
   readonly #runtime: Runtime;
-  readonly #options: SecondaryZoneOptions;
+  #options: SecondaryZoneOptions;
   readonly #log: Logger;
-  readonly #copy: ZoneSaver | undefined;
+  #copy: ZoneSaver | undefined;
   readonly #memory: ZoneMemory | undefined;
   readonly #compactor: ZoneCompactor;
   readonly #oversized = new Map<Primary, Oversized>();
-  readonly #stop = new AbortController();
+  /** Aborts the refresh in progress when the zone is reconfigured or closed. */
+  #stop = new AbortController();
+  #isClosed = false;
   readonly #notified = new Set<Primary>();
   /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
   readonly #notifyHandledMs = new Map<Primary, number>();
@@ -134,15 +136,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.zone = emptyZone(origin, placeholderSoa, options.hashSeed);
     this.#compactor = new ZoneCompactor(this.zone);
     this.#memory = options.memory?.open(() => this.zone.tree.usedOctets);
-    this.#copy =
-      options.copyFolder === undefined
-        ? undefined
-        : new ZoneSaver(runtime, {
-            folder: options.copyFolder,
-            origin,
-            log: this.#log,
-            memory: this.#memory,
-          });
+    this.#copy = this.#openCopy();
   }
 
   /**
@@ -151,8 +145,7 @@ export class SecondaryZone implements AsyncDisposable {
    * @throws DnsError `BadName` for an invalid origin, or `BadZone` if there is no primary
    */
   static async open(runtime: Runtime, options: SecondaryZoneOptions): Promise<SecondaryZone> {
-    if (options.primaries.length === 0)
-      throw new DnsError("BadZone", `secondary zone ${options.origin} has no primary; add at least one`);
+    checkPrimaries(options);
     const secondary = new SecondaryZone(runtime, options);
     await secondary.#loadCopy();
     secondary.#running = secondary.#run();
@@ -197,8 +190,21 @@ export class SecondaryZone implements AsyncDisposable {
     this.#wake?.();
   }
 
+  /**
+   * Replaces the primaries and the folder, and restarts the refresh. The zone stays served until its expire time.
+   *
+   * @throws DnsError `BadZone` if there is no primary
+   */
+  reconfigure({ primaries, copyFolder }: Pick<SecondaryZoneOptions, "primaries" | "copyFolder">): void {
+    checkPrimaries({ origin: this.zone.origin, primaries });
+    this.#options = { ...this.#options, primaries, copyFolder };
+    this.#stop.abort(new Error("the secondary zone was reconfigured"));
+    this.#wake?.();
+  }
+
   /** Stops refreshing the zone and saves any unsaved changes. */
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true;
     this.#stop.abort(new Error("the secondary zone is closed"));
     this.#wake?.();
     await this.#running;
@@ -208,6 +214,16 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
+    while (!this.#isClosed) {
+      await this.#refreshUntilStopped();
+      if (!this.#isClosed) this.#stop = new AbortController();
+      for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
+      this.#dueMs = this.#runtime.clock.monotonicMs();
+      if (this.#options.copyFolder !== this.#copy?.folder) await this.#changeFolder();
+    }
+  }
+
+  async #refreshUntilStopped(): Promise<void> {
     const { clock } = this.#runtime;
     const { signal } = this.#stop;
     while (!signal.aborted) {
@@ -489,6 +505,22 @@ export class SecondaryZone implements AsyncDisposable {
     });
   }
 
+  #openCopy(): ZoneSaver | undefined {
+    const { copyFolder: folder } = this.#options;
+    if (folder === undefined) return undefined;
+    const { origin } = this.zone;
+    return new ZoneSaver(this.#runtime, { folder, origin, log: this.#log, memory: this.#memory });
+  }
+
+  /** A copy in the new folder may be outdated, so it is loaded only if the zone has never had a version. */
+  async #changeFolder(): Promise<void> {
+    await this.#copy?.store(this.zone, this.#checkedAtMs);
+    this.#copy = this.#openCopy();
+    if (this.#at === "empty") return this.#loadCopy();
+    if (this.#at === "current") this.#copy?.mark("content");
+    await this.#copy?.store(this.zone, this.#checkedAtMs);
+  }
+
   async #loadCopy(): Promise<void> {
     if (this.#copy === undefined) return;
     try {
@@ -511,6 +543,11 @@ export class SecondaryZone implements AsyncDisposable {
       this.#memory?.release();
     }
   }
+}
+
+function checkPrimaries({ origin, primaries }: Pick<SecondaryZoneOptions, "origin" | "primaries">): void {
+  if (primaries.length === 0)
+    throw new DnsError("BadZone", `secondary zone ${origin} has no primary; add at least one`);
 }
 
 /** A zone without records. It is never served, because it is not ready. */

@@ -9,6 +9,7 @@ const saveIntervalMs = 60_000;
 
 /** Throttles writes of a secondary zone to disk. A failed write is logged and retried. */
 export class ZoneSaver {
+  readonly folder: string;
   readonly #clock: Runtime["clock"];
   readonly #log: Logger;
   readonly #copy: ZoneCopy;
@@ -26,6 +27,7 @@ export class ZoneSaver {
     },
   ) {
     const { folder, origin, log } = options;
+    this.folder = folder;
     this.#clock = clock;
     this.#log = log;
     this.#memory = options.memory;

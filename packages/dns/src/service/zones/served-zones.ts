@@ -384,20 +384,17 @@ export class ServedZones implements AsyncDisposable {
   async #applySecondary(prepared: PreparedSecondary): Promise<void> {
     const { origin, primaries, settings } = prepared;
     const before = this.#served.get(origin);
-    const old = before?.prepared;
-    const isUnchanged =
-      old !== undefined &&
-      !("zone" in old) &&
-      isDeepStrictEqual([old.primaries, old.settings.copyFolder], [primaries, settings.copyFolder]);
-    if (isUnchanged) {
-      before?.secondary?.refresh();
-      this.#updateNotifyTargets(before!, prepared);
+    const copyFolder = settings.copyFolder === undefined ? undefined : diskPath(settings.copyFolder);
+    if (before?.secondary !== undefined && "primaries" in before.prepared) {
+      const old = before.prepared;
+      if (isDeepStrictEqual([old.primaries, old.settings.copyFolder], [primaries, settings.copyFolder]))
+        before.secondary.refresh();
+      else before.secondary.reconfigure({ primaries, copyFolder });
+      this.#updateNotifyTargets(before, prepared);
       return;
     }
-    // Close the old secondary first, because the new one starts from its saved copy of the zone.
     if (before !== undefined) await this.#release(before, { isReplaced: true });
     const { client, transferClient: transfers, authority } = this.#options;
-    const { copyFolder } = settings;
     const secondary = await SecondaryZone.open(this.#runtime, {
       origin,
       primaries,
@@ -405,7 +402,7 @@ export class ServedZones implements AsyncDisposable {
       transfers,
       memory: this.memory,
       hashSeed: authority.hashSeed,
-      copyFolder: copyFolder === undefined ? undefined : diskPath(copyFolder),
+      copyFolder,
     });
     const served: ServedZone = { prepared, zone: secondary.zone, secondary };
     authority.setZone(secondary.zone);
