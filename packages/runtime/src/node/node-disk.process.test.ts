@@ -23,6 +23,16 @@ describe("NodeDisk", () => {
       assert.deepEqual(await readdir(folder), ["state"]);
     }));
 
+  it("leaves no partial file after a failed replace", () =>
+    inFolder(async (folder) => {
+      async function* chunks(): AsyncGenerator<Uint8Array> {
+        yield toBytes("ne");
+        throw new Error("failed");
+      }
+      await assert.rejects(new NodeDisk(folder).replaceInChunks("state", chunks()), /failed/);
+      assert.deepEqual(await readdir(folder), []);
+    }));
+
   it("creates its root and other folders on demand", () =>
     inFolder(async (folder) => {
       const disk = new NodeDisk(join(folder, "not", "there", "yet"));

@@ -73,6 +73,10 @@ export class NodeDisk implements Disk {
         if (mode !== undefined) await handle.chmod(mode);
         await writeFile(handle, content);
         await handle.sync();
+      } catch (error) {
+        // The partial file would keep a full disk full.
+        await rm(unfinished).catch(() => {});
+        throw error;
       } finally {
         await handle.close();
       }
