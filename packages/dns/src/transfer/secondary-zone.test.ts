@@ -169,6 +169,23 @@ test("the copy in a new folder is loaded by an empty zone, and replaced by a ser
   assert.deepEqual([empty.state.serial, newer.state.serial, restarted.state.serial], [10, 11, 11]);
 });
 
+test("a failed save removes the outdated copy, and is retried", async () => {
+  const { sim, node, open } = setup();
+  const zone = makeZone();
+  await primaryNode(sim, 2, zone);
+  await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 1_000 });
+  const savedSerial = async () => (await open([at(9)], { copyFolder: "zones" })).state.serial;
+  assert.equal(await savedSerial(), 10);
+  const replace = test.mock.method(node.runtime.disk, "replace", () => Promise.reject(new Error("ENOSPC")));
+  put(zone, "www.p.test", ["192.0.2.2"]);
+  await sim.run({ untilMs: 70_000 });
+  assert.equal(await savedSerial(), undefined);
+  replace.mock.restore();
+  await sim.run({ untilMs: 140_000 });
+  assert.equal(await savedSerial(), zone.serial);
+});
+
 test("a corrupt saved copy is ignored", async () => {
   const { sim, node, open } = setup();
   const zone = makeZone();

@@ -11,7 +11,6 @@ import {
   setup,
 } from "../testdata/secondary-fixture.ts";
 import type { Zone } from "../zone/zone.ts";
-import { TransferMemory } from "./transfer-memory.ts";
 import { ZoneTransferClient } from "./zone-transfer-client.ts";
 
 /** Adds a record that takes about 16 KiB in a zone, by default. */
@@ -108,12 +107,7 @@ for (const restarts of [false, true])
     const [zone, sameZone] = [makeZone(), makeZone()];
     for (const each of [zone, sameZone]) for (let index = 0; index < 200; index++) putLarge(each, index);
     const primary = await primaryNode(sim, 2, zone);
-    // Saving needs more room than serving.
-    let mebibytes = 16;
-    const start = () => {
-      const memory = new TransferMemory({ limitBytes: () => mebibytes * 2 ** 20, remedy: "raise it" });
-      return open([at(2)], { memory, copyFolder: "zones" });
-    };
+    const start = () => open([at(2)], { memory: memoryOf(6), copyFolder: "zones" });
     let secondary = await start();
     await sim.run({ untilMs: 5_000 });
     primary.crash();
@@ -123,7 +117,6 @@ for (const restarts of [false, true])
       secondary = await start();
     }
     assert.deepEqual([secondary.state.at, secondary.state.serial], ["expired", zone.serial]);
-    mebibytes = 6;
     primary.restart();
     await sim.complete(serveZone(primary, 2, sameZone));
     await sim.run({ untilMs: sim.nowMs + 30_000 });

@@ -15,7 +15,7 @@ export interface TransferMemoryOptions {
 /** The memory of one zone. Disposing of it returns the memory to the other zones. */
 export interface ZoneMemory extends Disposable {
   /**
-   * Sets what the zone's transfer, or the reading or writing of its file, takes besides the served zone.
+   * Sets what the zone's transfer, or the reading of its file, takes besides the served zone.
    *
    * @throws DnsError `TooLarge` if that does not fit
    */

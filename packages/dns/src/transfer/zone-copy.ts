@@ -1,9 +1,8 @@
 import { createHash } from "node:crypto";
 import type { Clock, Disk } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
-import { openFileReader } from "../large-files.ts";
+import { openFileReader, replaceFile } from "../large-files.ts";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
-import { concatenate } from "../message/octets.ts";
 import { nameFromText } from "../name/name.ts";
 import type { ZoneSnapshot } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
@@ -77,36 +76,38 @@ export class ZoneCopy {
   }
 
   /**
-   * Saves a zone and the wall-clock time of its last refresh. Yields to the event loop between messages.
-   *
-   * @param hold called with the memory that saving takes so far; it may throw
+   * Saves a zone and the wall-clock time of its last refresh. If the zone cannot be written, its previous copy is
+   * removed, because a restart would otherwise roll the answers back.
    */
-  async write(snapshot: ZoneSnapshot, checkedAtMs: number, hold?: (bytes: number) => void): Promise<void> {
-    const writer = new TransferWriter({
-      id: 0,
-      question: Uint8Array.from([...nameFromText(this.#origin), ...axfr]),
-      octetsMax: 65_535,
-    });
-    const frames: Uint8Array[] = [];
-    let fileBytes = 0;
-    const slices = new WorkSlices(this.#clock);
-    for (const record of wholeZone(snapshot)) {
-      const message = writer.add(record);
-      if (message === undefined) continue;
-      frames.push(toFrame(message));
-      fileBytes += message.length;
-      // The frames are concatenated at the end.
-      hold?.(2 * fileBytes);
-      const pause = slices.pause();
-      if (pause !== undefined) await pause;
+  async write(snapshot: ZoneSnapshot, checkedAtMs: number): Promise<void> {
+    const path = `${this.#path}.axfr`;
+    try {
+      await replaceFile(this.#disk, path, this.#frames(snapshot));
+    } catch (error) {
+      await this.#disk.remove(path).catch(() => {}); // report the original error
+      throw error;
     }
-    frames.push(toFrame(writer.finish()));
-    await this.#disk.replace(`${this.#path}.axfr`, concatenate(frames));
     await this.markChecked(checkedAtMs);
   }
 
   async markChecked(checkedAtMs: number): Promise<void> {
     await this.#disk.replace(`${this.#path}.checked`, new TextEncoder().encode(String(checkedAtMs)));
+  }
+
+  async *#frames(snapshot: ZoneSnapshot): AsyncGenerator<Uint8Array> {
+    const writer = new TransferWriter({
+      id: 0,
+      question: Uint8Array.from([...nameFromText(this.#origin), ...axfr]),
+      octetsMax: 65_535,
+    });
+    const slices = new WorkSlices(this.#clock);
+    for (const record of wholeZone(snapshot)) {
+      const message = writer.add(record);
+      if (message === undefined) continue;
+      yield toFrame(message);
+      await slices.pause();
+    }
+    yield toFrame(writer.finish());
   }
 
   async #readChecked(): Promise<number> {

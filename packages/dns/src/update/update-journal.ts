@@ -1,5 +1,5 @@
 import type { Clock, Disk, DiskLog, Logger } from "@meridian/runtime";
-import { openFileReader } from "../large-files.ts";
+import { openFileReader, replaceFile } from "../large-files.ts";
 import { typeFromText } from "../message/codes.ts";
 import { concatenate } from "../message/octets.ts";
 import type { RecordSet } from "../zone/record-set.ts";
@@ -162,7 +162,7 @@ export class UpdateJournal implements AsyncDisposable {
     // The log is closed, so the next append must reopen it even if the rest fails.
     this.#broken = true;
     try {
-      await replaceFile(this.#file, records());
+      await replaceFile(disk, path, records());
     } catch (error) {
       // The replacement is atomic, so either the old or the new file is intact.
       await using reader = await openFileReader(disk, path);
@@ -201,13 +201,6 @@ export class UpdateJournal implements AsyncDisposable {
     await this.#log.truncate(this.#bytes);
     this.#broken = false;
   }
-}
-
-async function replaceFile({ disk, path }: JournalFile, records: AsyncIterable<Uint8Array>): Promise<void> {
-  if (disk.replaceInChunks !== undefined) return disk.replaceInChunks(path, records);
-  const all: Uint8Array[] = [];
-  for await (const record of records) all.push(record);
-  return disk.replace(path, concatenate(all));
 }
 
 /** In small records, because the journals of many zones may be compacted at once. */
