@@ -509,7 +509,7 @@ export class SecondaryZone implements AsyncDisposable {
     const { copyFolder: folder } = this.#options;
     if (folder === undefined) return undefined;
     const { origin } = this.zone;
-    return new ZoneSaver(this.#runtime, { folder, origin, log: this.#log });
+    return new ZoneSaver(this.#runtime, { folder, origin, log: this.#log, memory: this.#memory });
   }
 
   /** A copy in the new folder may be outdated, so it is loaded only if the zone has never had a version. */

@@ -11,6 +11,7 @@ import {
   setup,
 } from "../testdata/secondary-fixture.ts";
 import type { Zone } from "../zone/zone.ts";
+import { TransferMemory } from "./transfer-memory.ts";
 import { ZoneTransferClient } from "./zone-transfer-client.ts";
 
 /** Adds a record that takes about 16 KiB in a zone, by default. */
@@ -159,4 +160,26 @@ test("a saved copy is read in parts, and only as far as the zone fits", async ()
   // The zone fits, but not beside its file.
   const loaded = await open([at(9)], { memory: memoryOf(5), copyFolder: "zones" });
   assert.deepEqual(lines(loaded.zone), lines(zone));
+});
+
+test("the process's memory is measured throughout a transfer, a save and a load", async () => {
+  const { sim, open } = setup();
+  const zone = makeZone();
+  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  await primaryNode(sim, 2, zone);
+  let checks = 0;
+  const checkMemory = (): void => void checks++;
+  const memory = new TransferMemory({ limitBytes: () => Infinity, remedy: "", checkMemory });
+  const assertMeasured = (work: string): void => {
+    assert.ok(checks >= 10 && checks <= 30, `${checks} checks in a ${work} of 3 MiB`);
+    checks = 0;
+  };
+  const secondary = await open([at(2)], { memory });
+  await sim.run({ untilMs: 5_000 });
+  assertMeasured("transfer");
+  secondary.reconfigure({ primaries: [at(2)], copyFolder: "zones" });
+  await sim.run({ untilMs: 10_000 });
+  assertMeasured("save");
+  await open([at(9)], { memory, copyFolder: "zones" });
+  assertMeasured("load");
 });

@@ -10,12 +10,17 @@ export interface TransferMemoryOptions {
   readonly kind?: "primary" | "secondary";
   /** Called with the size of memory that is no longer used. The garbage collector does not see the size of a zone. */
   readonly onRelease?: (bytes: number) => void;
+  /**
+   * Measures whether the process can allocate this much more, because the limit does not cover garbage. Called regularly
+   * while memory is held. Throw DnsError `TooLarge` to end that work.
+   */
+  readonly checkMemory?: ((nextBytes: number) => void) | undefined;
 }
 
 /** The memory of one zone. Disposing of it returns the memory to the other zones. */
 export interface ZoneMemory extends Disposable {
   /**
-   * Sets what the zone's transfer, or the reading of its file, takes besides the served zone.
+   * Sets what the zone's transfer, or the reading or writing of its file, takes besides the served zone.
    *
    * @throws DnsError `TooLarge` if that does not fit
    */
@@ -33,11 +38,15 @@ interface Account {
 
 /** A zone gets at most this part of the free memory, so that the other zones can still change, and it can be replaced. */
 const freeShare = 7 / 8;
+const measureIntervalBytes = 256 * 1024;
+/** A step that holds no more memory than the previous one still leaves garbage, about the size of a message. */
+const stepBytesMin = 16 * 1024;
 
 /** A memory limit that several zones share. It covers the served zones and the transfers in progress. */
 export class TransferMemory {
   readonly #options: TransferMemoryOptions;
   readonly #accounts = new Set<Account>();
+  #unmeasuredBytes = 0;
 
   constructor(options: TransferMemoryOptions) {
     this.#options = options;
@@ -66,8 +75,10 @@ export class TransferMemory {
     return {
       hold: (bytes) => {
         const otherBytes = this.usedBytes - account.heldBytes;
+        const addedBytes = Math.max(stepBytesMin, bytes - account.heldBytes);
         account.heldBytes = bytes;
         this.#check(bytes, otherBytes);
+        this.#measureIfDue(addedBytes);
       },
       checkGrowth: (bytes) =>
         this.#check(servedBytes() + bytes, this.usedBytes - account.heldBytes - servedBytes()),
@@ -80,6 +91,13 @@ export class TransferMemory {
         if (this.#accounts.delete(account)) this.#options.onRelease?.(servedBytes());
       },
     };
+  }
+
+  #measureIfDue(addedBytes: number): void {
+    this.#unmeasuredBytes += addedBytes;
+    if (this.#unmeasuredBytes < measureIntervalBytes) return;
+    this.#unmeasuredBytes = 0;
+    this.#options.checkMemory?.(addedBytes);
   }
 
   #check(bytes: number, otherBytes: number): void {

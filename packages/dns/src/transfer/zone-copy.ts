@@ -78,11 +78,13 @@ export class ZoneCopy {
   /**
    * Saves a zone and the wall-clock time of its last refresh. If the zone cannot be written, its previous copy is
    * removed, because a restart would otherwise roll the answers back.
+   *
+   * @param onChunk called before each part of the file; it may throw
    */
-  async write(snapshot: ZoneSnapshot, checkedAtMs: number): Promise<void> {
+  async write(snapshot: ZoneSnapshot, checkedAtMs: number, onChunk: () => void): Promise<void> {
     const path = `${this.#path}.axfr`;
     try {
-      await replaceFile(this.#disk, path, this.#frames(snapshot));
+      await replaceFile(this.#disk, path, this.#frames(snapshot, onChunk));
     } catch (error) {
       await this.#disk.remove(path).catch(() => {}); // report the original error
       throw error;
@@ -94,7 +96,7 @@ export class ZoneCopy {
     await this.#disk.replace(`${this.#path}.checked`, new TextEncoder().encode(String(checkedAtMs)));
   }
 
-  async *#frames(snapshot: ZoneSnapshot): AsyncGenerator<Uint8Array> {
+  async *#frames(snapshot: ZoneSnapshot, onChunk: () => void): AsyncGenerator<Uint8Array> {
     const writer = new TransferWriter({
       id: 0,
       question: Uint8Array.from([...nameFromText(this.#origin), ...axfr]),
@@ -104,6 +106,7 @@ export class ZoneCopy {
     for (const record of wholeZone(snapshot)) {
       const message = writer.add(record);
       if (message === undefined) continue;
+      onChunk();
       yield toFrame(message);
       await slices.pause();
     }

@@ -1,5 +1,6 @@
 import type { Logger, Runtime } from "@meridian/runtime";
 import type { Zone } from "../zone/zone.ts";
+import type { ZoneMemory } from "./transfer-memory.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
 import { ZoneCopy } from "./zone-copy.ts";
 
@@ -12,6 +13,7 @@ export class ZoneSaver {
   readonly #clock: Runtime["clock"];
   readonly #log: Logger;
   readonly #copy: ZoneCopy;
+  readonly #memory: ZoneMemory | undefined;
   #dirty: "no" | "time" | "content" = "no";
   #storedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -21,12 +23,14 @@ export class ZoneSaver {
       readonly folder: string;
       readonly origin: string;
       readonly log: Logger;
+      readonly memory?: ZoneMemory | undefined;
     },
   ) {
     const { folder, origin, log } = options;
     this.folder = folder;
     this.#clock = clock;
     this.#log = log;
+    this.#memory = options.memory;
     this.#copy = new ZoneCopy({ disk, clock, folder, origin });
   }
 
@@ -62,7 +66,8 @@ export class ZoneSaver {
     try {
       if (dirty === "time") return await this.#copy.markChecked(checkedAtMs);
       using snapshot = zone.snapshot();
-      await this.#copy.write(snapshot, checkedAtMs);
+      // Saving holds no memory, but its garbage must be collected in time.
+      await this.#copy.write(snapshot, checkedAtMs, () => this.#memory?.hold(0));
     } catch (error) {
       this.mark(dirty);
       this.#log.warn("failed to save the secondary zone to disk", { error });

@@ -5,10 +5,14 @@ import { defaultWorkers, zoneLimits, type ZoneLimits } from "./zone-memory.ts";
 const mebibyte = 2 ** 20;
 
 /** A process with one worker by default, under 256 MiB. Sizes are in MiB. */
-function limitsOf({ live = 0, garbage = 0, served = 0, workers = 1 }, primaryZones = {}): ZoneLimits {
+function limitsOf(
+  { live = 0, garbage = 0, served = 0, workers = 1 },
+  primaryZones = {},
+  transfersIn = {},
+): ZoneLimits {
   const collector = { release() {}, collectIfDue() {}, collectOnce() {}, collect: () => void (garbage = 0) };
   const memory = { limitBytes: 256 * mebibyte, neededBytes: () => (live + garbage) * mebibyte, collector };
-  const settings = { workers, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones };
+  const settings = { workers, listen: [{ address: "127.0.0.1", port: 53 }], primaryZones, transfersIn };
   return zoneLimits({ clock: { after: () => () => {} }, memory }, settings, () => served * mebibyte);
 }
 
@@ -24,6 +28,13 @@ test("a zone file is refused only if the process is at its limit without its gar
   limitsOf({ live: 200, garbage: 55 }).checkLoad(0, 0);
   assert.throws(() => limitsOf({ live: 254 }).checkLoad(0, 0), refusal);
   assert.throws(() => limitsOf({ live: 200 }).checkLoad(0, 54 * mebibyte), refusal);
+});
+
+test("a transfer within its share is refused if the process is near its limit without its garbage", () => {
+  const hold = ({ secondary }: ZoneLimits): void => secondary.open(() => 0).hold(mebibyte);
+  hold(limitsOf({ live: 200, garbage: 55 }));
+  assert.throws(() => hold(limitsOf({ live: 245 })), /does not fit in the memory limit of 256 MiB/);
+  hold(limitsOf({ live: 256 }, {}, { memoryMiB: 100 }));
 });
 
 test("primaryZones.memoryMiB replaces the measurement", () => {

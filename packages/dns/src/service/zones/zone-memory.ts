@@ -13,6 +13,8 @@ const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
 const workerStartBytesMin = 8 * mebibyte;
 /** Without its records, but with its first transfer. */
 const secondaryZoneBytes = 48 * 1024;
+/** For the kernel's memory of the sockets and files of transfers, and for what the workers allocate meanwhile. */
+const transferReserveShare = 1 / 32;
 const limitBytesMin = 16 * mebibyte;
 /** Zones up to this size can be reloaded although updates to another zone have used up a fixed limit. */
 const smallLoadBytes = mebibyte / 2;
@@ -81,6 +83,15 @@ export function zoneLimits(
     // The caller may still refer to the memory.
     if (bytes > 0) clock.after(0, () => collector.collectIfDue());
   };
+  const checkMemory = (nextBytes: number): void => {
+    if (hasRoom(memory, nextBytes)) return;
+    throw new DnsError(
+      "TooLarge",
+      `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
+    );
+  };
+  const checkTransfer = (nextBytes: number): void =>
+    checkMemory(nextBytes + limitBytes * transferReserveShare);
   const limit = (
     kind: "primary" | "secondary",
     setting: string,
@@ -97,6 +108,7 @@ export function zoneLimits(
           ? `shrink the zone, or raise the memory limit, which the default of ${setting}.memoryMiB follows`
           : `shrink the zone, or raise ${setting}.memoryMiB${kind === "primary" ? " and restart" : ""}`,
       onRelease,
+      checkMemory: kind === "secondary" && mebibytes === undefined ? checkTransfer : undefined,
     });
   const secondary = limit("secondary", "transfersIn", transfersIn?.memoryMiB);
   const primary = limit("primary", "primaryZones", primaryZones?.memoryMiB);
@@ -104,13 +116,6 @@ export function zoneLimits(
 
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
   const isMeasured = primaryZones?.memoryMiB === undefined;
-  const checkMemory = (nextBytes: number): void => {
-    if (hasRoom(memory, nextBytes)) return;
-    throw new DnsError(
-      "TooLarge",
-      `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
-    );
-  };
   /** The message suggests a change to the workers only if that would be enough. */
   const problemWith = (bytesPerWorker: number, zoneBytes = 0): string | undefined => {
     const fits = (count: number): boolean => {
