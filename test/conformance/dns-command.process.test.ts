@@ -589,3 +589,26 @@ test("a reload that changes a secondary's primaries, key or copyFolder keeps ser
     assert.equal(await ask(secondary.at, "www.a.test"), "192.0.2.7");
   }
 });
+
+test("a zone that a reload turns into a secondary no longer accepts updates", async () => {
+  const config = (zone: object): string =>
+    JSON.stringify({ listen: ["127.0.0.1:0"], keys: [{ name: "k", secret: secrets.first }], zones: [zone] });
+  const folder = await folderWith({
+    "a.zone": zoneText("a.test"),
+    "dns.yaml": config({ file: "a.zone", journal: "a.updates", updates: [{ key: "k" }] }),
+  });
+  await using server = await serve(folder);
+  const primaries = [{ server: "127.0.0.1:1" }];
+  await writeFile(path.join(folder, "dns.yaml"), config({ origin: "a.test", primaries }));
+  server.signal("SIGHUP");
+  await askUntil(server.at, "www.a.test", "SERVFAIL");
+  const [key] = parseTsigKeyFile(`key "k" { algorithm hmac-sha256; secret "${secrets.first}"; };`);
+  const { state } = await updateZone(client, {
+    zone: "a.test",
+    primary: { servers: [server.at] },
+    key: key!,
+    changes: [{ kind: "add", ttl: 60, name: "new.a.test", type: "A", data: "192.0.2.9" }],
+    deadlineMs: 3_000,
+  });
+  assert.equal(state, "refused");
+});

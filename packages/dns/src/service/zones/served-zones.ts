@@ -393,7 +393,7 @@ export class ServedZones implements AsyncDisposable {
       this.#updateNotifyTargets(before, prepared);
       return;
     }
-    if (before !== undefined) await this.#release(before, { isReplaced: true });
+    if (before !== undefined) await this.#release(before);
     const { client, transferClient: transfers, authority } = this.#options;
     const secondary = await SecondaryZone.open(this.#runtime, {
       origin,
