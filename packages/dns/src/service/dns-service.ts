@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ClosingStack, formatEndpoint, serveMetrics, type Runtime } from "@meridian/runtime";
+import { mmsgAvailability } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import {
   AnswerSigner,
@@ -118,11 +119,13 @@ export class DnsService implements AsyncDisposable {
   static async check(runtime: Runtime, settings: DnsSettings): Promise<readonly string[]> {
     const service = new DnsService(runtime, settings);
     try {
-      await service.#openZones(undefined);
-      const { zones } = await service.#prepare(settings);
+      const limits = await service.#openZones(undefined);
+      const startsWorkers = settings.datapath !== "dgram" && mmsgAvailability().available;
+      const { zones } = await service.#prepare(settings, { startsWorkers });
       const problems: string[] = [];
       const torn = await service.#zones.checkJournals(zones, problems);
       if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
+      if (startsWorkers && acceptsUpdates(settings)) checkWorkerRoom(limits);
       const geoProblems = await service.#geo.check(settings);
       const damaged = geoProblems.filter(
         ({ reason, isUnreadable }) => isUnreadable ?? reason.endsWith("Unusable"),
@@ -161,11 +164,10 @@ export class DnsService implements AsyncDisposable {
    */
   reload(settings: DnsSettings): Promise<readonly string[]> {
     const reloaded = this.#reloading.then(async () => {
-      const prepared = await this.#prepare(settings);
       // Run the steps that can fail before those that change state.
-      const problem = this.#zones.roomProblem(prepared.zones, { startsWorkers: false });
-      if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
+      const prepared = await this.#prepare(settings, { startsWorkers: false });
       await this.#queryLogFile?.reopen();
+      await this.#openJournals(prepared);
       await this.#apply(prepared);
       const changed = fixedSettings.filter((key) => !isDeepStrictEqual(this.#settings[key], settings[key]));
       const tlsListen = !isDeepStrictEqual(this.#settings.tls?.listen, settings.tls?.listen);
@@ -196,15 +198,13 @@ export class DnsService implements AsyncDisposable {
       queryLog: log,
     });
     const limits = await this.#openZones(workers);
-    const prepared = await this.#prepare(settings, stopping);
-    // Checked before the journals are replayed, because this cautious estimate must not reject journals that fit.
-    const problem = this.#zones.roomProblem(prepared.zones, { startsWorkers: workers !== undefined });
-    if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
-    await this.#apply(prepared, stopping);
-    const acceptsUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
-    const workerProblem = acceptsUpdates && workers !== undefined ? limits.workerProblem() : undefined;
-    if (workerProblem !== undefined)
-      throw new DnsServiceError("BadFile", `with the update journals, ${workerProblem}`);
+    const startsWorkers = workers !== undefined;
+    const prepared = await this.#prepare(settings, { startsWorkers, signal: stopping });
+    await this.#openJournals(prepared, stopping);
+    if (startsWorkers && acceptsUpdates(settings)) checkWorkerRoom(limits);
+    // Secondary zones are loaded and transferred from here on, and could take the room that was just checked.
+    using _reserved = startsWorkers ? limits.reserveForWorkers() : undefined;
+    await this.#apply(prepared);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
     const { identity } = prepared.credentials;
     const { network } = this.#runtime;
@@ -223,7 +223,7 @@ export class DnsService implements AsyncDisposable {
         answer: log?.noting(this.#authority.answer),
         serveUdp: workers?.serveUdp,
       }),
-      acceptsUpdates ? warmUpUpdates(this.#runtime, stopping) : undefined,
+      acceptsUpdates(settings) ? warmUpUpdates(this.#runtime, stopping) : undefined,
     ]);
     this.#server = this.#closing.use(server);
     this.#watchCertificate(settings, prepared.credentials);
@@ -286,18 +286,27 @@ export class DnsService implements AsyncDisposable {
     return limits;
   }
 
-  async #prepare(settings: DnsSettings, signal?: AbortSignal): Promise<Prepared> {
+  async #prepare(
+    settings: DnsSettings,
+    { startsWorkers, signal }: { readonly startsWorkers: boolean; readonly signal?: AbortSignal | undefined },
+  ): Promise<Prepared> {
     const problems: string[] = [];
     const credentials = await readCredentials(settings, problems, this.#runtime.log);
     const zones = await this.#zones.prepare(settings, { credentials, signal }, problems);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
+    // Checked before the journals are replayed, because this cautious estimate must not reject journals that fit.
+    const problem = this.#zones.roomProblem(zones, { startsWorkers });
+    if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
     return { settings, credentials, zones };
   }
 
-  async #apply({ settings, credentials, zones }: Prepared, stopping?: AbortSignal): Promise<void> {
+  async #openJournals({ zones }: Prepared, stopping?: AbortSignal): Promise<void> {
     const problems: string[] = [];
     await this.#zones.openJournals(zones, problems, stopping);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
+  }
+
+  async #apply({ settings, credentials, zones }: Prepared): Promise<void> {
     this.#keyring.replace(credentials.keys.values());
     if (credentials.cookies !== undefined) this.#authority.cookieSecrets.set(credentials.cookies);
     await this.#geo.configure(settings);
@@ -358,6 +367,15 @@ export class DnsService implements AsyncDisposable {
       this.#metricsAt ??= `http://${formatEndpoint(served.local)}/metrics`;
     }
   }
+}
+
+function acceptsUpdates({ zones }: DnsSettings): boolean {
+  return zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
+}
+
+function checkWorkerRoom(limits: ZoneLimits): void {
+  const problem = limits.workerProblem();
+  if (problem !== undefined) throw new DnsServiceError("BadFile", `with the update journals, ${problem}`);
 }
 
 function shortList(origins: readonly string[]): string {

@@ -37,6 +37,16 @@ test("a transfer within its share is refused if the process is near its limit wi
   hold(limitsOf({ live: 256 }, {}, { memoryMiB: 100 }));
 });
 
+test("a transfer leaves room for the workers until they have started", () => {
+  const limits = limitsOf({ live: 230 });
+  const hold = (): void => limits.secondary.open(() => 0).hold(mebibyte);
+  {
+    using _reserved = limits.reserveForWorkers();
+    assert.throws(hold, { code: "TooLarge" });
+  }
+  hold();
+});
+
 test("primaryZones.memoryMiB replaces the measurement", () => {
   const limits = limitsOf({ live: 256, served: 20 }, { memoryMiB: 100 });
   limits.checkLoad(70 * mebibyte, 0);
@@ -83,8 +93,8 @@ test("new secondary zones need room before they have any records", () => {
 });
 
 test("replayed journals must leave the least that a worker takes", () => {
-  assert.equal(limitsOf({ live: 244 }).workerProblem(), undefined);
-  assert.match(limitsOf({ live: 246 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
+  assert.equal(limitsOf({ live: 232 }).workerProblem(), undefined);
+  assert.match(limitsOf({ live: 234 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
 });
 
 test("a refusal suggests a change to the workers only if that would be enough", () => {

@@ -10,7 +10,8 @@ const baseBytes = 76 * mebibyte;
 const workerBytes = 12 * mebibyte;
 /** The most that a worker takes while it starts and warms up. */
 const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
-const workerStartBytesMin = 8 * mebibyte;
+/** What the rest of a start takes besides `workerBytes`: the listeners, and the warm-up of the workers and of updates. */
+const startBytes = 8 * mebibyte;
 /** Without its records, but with its first transfer. */
 const secondaryZoneBytes = 48 * 1024;
 /** For the kernel's memory of the sockets and files of transfers, and for what the workers allocate meanwhile. */
@@ -49,6 +50,8 @@ export interface ZoneLimits {
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
   /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
   workerProblem(): string | undefined;
+  /** Keeps secondary zones from taking the room that `workerProblem` checks, until the result is disposed of. */
+  reserveForWorkers(): Disposable;
   /** What the zones loaded so far leave for DNS over TLS or HTTPS. With both, `serverCount` is 2, and each gets half. */
   forTls(serverCount?: number): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
   /** Call this with the size of zones that were read and then discarded. */
@@ -90,8 +93,9 @@ export function zoneLimits(
       `the zone does not fit in ${limitText}; shrink the zone, or raise the memory limit`,
     );
   };
+  let reservedBytes = 0;
   const checkTransfer = (nextBytes: number): void =>
-    checkMemory(nextBytes + limitBytes * transferReserveShare);
+    checkMemory(nextBytes + reservedBytes + limitBytes * transferReserveShare);
   const limit = (
     kind: "primary" | "secondary",
     setting: string,
@@ -117,9 +121,9 @@ export function zoneLimits(
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
   const isMeasured = primaryZones?.memoryMiB === undefined;
   /** The message suggests a change to the workers only if that would be enough. */
-  const problemWith = (bytesPerWorker: number, zoneBytes = 0): string | undefined => {
+  const problemWith = (bytesPerWorker: number, otherBytes = 0): string | undefined => {
     const fits = (count: number): boolean => {
-      const bytes = zoneBytes + forWorkers(bytesPerWorker, count);
+      const bytes = otherBytes + forWorkers(bytesPerWorker, count);
       return bytes === 0 || hasRoom(memory, bytes);
     };
     if (!isMeasured || fits(workers)) return undefined;
@@ -144,7 +148,11 @@ export function zoneLimits(
         workerZones === 0 ? 0 : workerStartBytes.base + workerZones * workerStartBytes.perZone;
       return problemWith(bytesPerWorker, secondaries * secondaryZoneBytes);
     },
-    workerProblem: () => problemWith(workerStartBytesMin),
+    workerProblem: () => problemWith(workerBytes, startBytes),
+    reserveForWorkers() {
+      reservedBytes = forWorkers(workerBytes, workers) + startBytes;
+      return { [Symbol.dispose]: () => void (reservedBytes = 0) };
+    },
     forTls: (serverCount = 1) => ({
       memoryBytes: Math.max(limitBytesMin, freeBytes - primary.usedBytes - secondary.usedBytes) / serverCount,
       hasMemory: tlsMemoryCheck(memory),
