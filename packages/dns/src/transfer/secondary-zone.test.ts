@@ -169,6 +169,37 @@ test("the copy in a new folder is loaded by an empty zone, and replaced by a ser
   assert.deepEqual([empty.state.serial, newer.state.serial, restarted.state.serial], [10, 11, 11]);
 });
 
+test("a change of folder leaves no outdated copy, even if the zone is closed or changed again meanwhile", async () => {
+  const { sim, node, open } = setup();
+  await primaryNode(sim, 2, makeZone(10));
+  await primaryNode(sim, 3, makeZone(11));
+  const folders = ["first", "second", "third"];
+  const outdated = [
+    await open([at(2)], { copyFolder: "second" }),
+    await open([at(2)], { copyFolder: "third" }),
+  ];
+  const secondary = await open([at(3)], { copyFolder: "first" });
+  await sim.run({ untilMs: 1_000 });
+  for (const each of outdated) await sim.complete(each[Symbol.asyncDispose]());
+  const { disk } = node.runtime;
+  let closed: Promise<void> | undefined;
+  let filesInSave: Promise<readonly string[]> | undefined;
+  const replace = test.mock.method(disk, "replace", async (path: string, content: Uint8Array) => {
+    replace.mock.restore();
+    await (filesInSave = disk.list("second"));
+    secondary.reconfigure({ primaries: [at(3)], copyFolder: "third" });
+    closed = secondary[Symbol.asyncDispose]();
+    await disk.replace(path, content);
+  });
+  secondary.reconfigure({ primaries: [at(3)], copyFolder: "second" });
+  await sim.run({ untilMs: 5_000 });
+  await closed;
+  assert.deepEqual(await filesInSave, [], "a crash during the save would leave the outdated copy");
+  const serials = [];
+  for (const copyFolder of folders) serials.push((await open([at(9)], { copyFolder })).state.serial);
+  assert.deepEqual(serials, [undefined, undefined, 11]);
+});
+
 test("a failed save removes the outdated copy, and is retried", async () => {
   const { sim, node, open } = setup();
   const zone = makeZone();

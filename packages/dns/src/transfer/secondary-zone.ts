@@ -191,7 +191,8 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   /**
-   * Replaces the primaries and the folder, and restarts the refresh. The zone stays served until its expire time.
+   * Replaces the primaries and the folder, and restarts the refresh. The zone stays served until its expire time. Its
+   * copy in the previous folder is deleted.
    *
    * @throws DnsError `BadZone` if there is no primary
    */
@@ -219,7 +220,7 @@ export class SecondaryZone implements AsyncDisposable {
       if (!this.#isClosed) this.#stop = new AbortController();
       for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
       this.#dueMs = this.#runtime.clock.monotonicMs();
-      if (this.#options.copyFolder !== this.#copy?.folder) await this.#changeFolder();
+      while (this.#options.copyFolder !== this.#copy?.folder) await this.#changeFolder();
     }
   }
 
@@ -512,11 +513,12 @@ export class SecondaryZone implements AsyncDisposable {
     return new ZoneSaver(this.#runtime, { folder, origin, log: this.#log, memory: this.#memory });
   }
 
-  /** A copy in the new folder may be outdated, so it is loaded only if the zone has never had a version. */
+  /** Leaves no outdated copy in either folder, because a restart with that folder would roll the zone back. */
   async #changeFolder(): Promise<void> {
-    await this.#copy?.store(this.zone, this.#checkedAtMs);
+    await this.#copy?.remove();
     this.#copy = this.#openCopy();
     if (this.#at === "empty") return this.#loadCopy();
+    await this.#copy?.remove();
     if (this.#at === "current") this.#copy?.mark("content");
     await this.#copy?.store(this.zone, this.#checkedAtMs);
   }

@@ -82,14 +82,17 @@ export class ZoneCopy {
    * @param onChunk called before each part of the file; it may throw
    */
   async write(snapshot: ZoneSnapshot, checkedAtMs: number, onChunk: () => void): Promise<void> {
-    const path = `${this.#path}.axfr`;
     try {
-      await replaceFile(this.#disk, path, this.#frames(snapshot, onChunk));
+      await replaceFile(this.#disk, `${this.#path}.axfr`, this.#frames(snapshot, onChunk));
     } catch (error) {
-      await this.#disk.remove(path).catch(() => {}); // report the original error
+      await this.remove().catch(() => {}); // report the original error
       throw error;
     }
     await this.markChecked(checkedAtMs);
+  }
+
+  async remove(): Promise<void> {
+    for (const suffix of ["axfr", "checked"]) await this.#disk.remove(`${this.#path}.${suffix}`);
   }
 
   async markChecked(checkedAtMs: number): Promise<void> {

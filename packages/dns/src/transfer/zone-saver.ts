@@ -47,6 +47,15 @@ export class ZoneSaver {
     this.#dirty = "no";
   }
 
+  /** Deletes the copy. A failure is logged. */
+  async remove(): Promise<void> {
+    try {
+      await this.#copy.remove();
+    } catch (error) {
+      this.#log.warn("failed to delete an outdated copy of the secondary zone", { error });
+    }
+  }
+
   /** When the next write is due, in monotonic milliseconds, or `undefined` if the copy is up to date. */
   get dueMs(): number | undefined {
     return this.#dirty === "no" ? undefined : this.#storedMs + saveIntervalMs;
