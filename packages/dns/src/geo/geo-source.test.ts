@@ -180,7 +180,7 @@ for (const text of ["", "\ufeff\r\n", "# exported today\n", "networks:\n"])
     assert.equal(fixture.chosen(), "us");
     assert.match(
       fixture.problems.at(-1)![0]!.message,
-      /geo\.yaml cannot be used: it is empty .* stays in use until a restart$/,
+      /geo\.yaml cannot be used: it is empty .* stays in use, but a restart would lose it$/,
     );
     fixture.map.write("{}");
     await fixture.source.refresh();
@@ -230,7 +230,7 @@ test("a database that does not fit in memory leaves the last one in use, and is 
     [
       "eu",
       [
-        "the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use until a restart",
+        "the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use, but a restart would lose it",
       ],
     ],
   );
@@ -262,4 +262,18 @@ test("a map that does not fit in memory beside the database leaves the last one 
   assert.deepEqual([chosen(), mapEntries, problems.map(({ reason }) => reason)], ["eu", 0, ["MapMissing"]]);
   await source.refresh();
   assert.deepEqual([chosen(), source.status.problems], ["us", []]);
+});
+
+test("a new source that had no room for the inherited database applies it once there is room", async () => {
+  const first = open();
+  first.database.write(databaseOf("eu"));
+  await first.source.refresh();
+  const { database, source, chosen } = open(first);
+  database.hasRoom = false;
+  await source.refresh();
+  database.hasRoom = true;
+  for (let poll = 0; poll < 30; poll++) await source.refresh();
+  assert.equal(chosen(), "eu,us");
+  await source.refresh();
+  assert.equal(chosen(), "eu");
 });

@@ -96,6 +96,8 @@ export class GeoSource {
   #unusableMap: string | undefined;
   /** Forces a state to be published even if no file loads, so that `trusted` and changed options take effect. */
   #mustPublish: boolean;
+  /** Delays that after it has failed for lack of memory. */
+  #pollsToSkip = 0;
   #sleepAbort = new AbortController();
   #reported = "[]";
 
@@ -147,7 +149,8 @@ export class GeoSource {
     const previousMap = this.#map;
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
-    const mustRecompile = (hasNewMap || this.#mustPublish) && !hasNewDatabase;
+    const isPublishDue = this.#mustPublish && this.#pollsToSkip-- <= 0;
+    const mustRecompile = (hasNewMap || isPublishDue) && !hasNewDatabase;
     if (mustRecompile) await this.#compileWithLastGood(previousMap);
     const garbageBytes = databaseBytes?.length ?? (mustRecompile ? heldBytes : 0);
     if (garbageBytes > 0) this.#options.database?.release?.(garbageBytes);
@@ -192,10 +195,9 @@ export class GeoSource {
       await this.#compile(this.#database);
     } catch (error) {
       if (isOutOfMemory(error)) {
-        // The next attempt follows when the file is read again.
         (this.#map === previousMap ? this.#databaseFile : this.#mapFile)?.fail(error);
         this.#map = previousMap;
-        this.#mustPublish = false;
+        this.#pollsToSkip = pollsBetweenAttempts;
         return;
       }
       // An inherited database may be corrupt in fields that the previous source did not read.
@@ -220,7 +222,7 @@ export class GeoSource {
   #problems(): readonly GeoProblem[] {
     const fallback = (hasValue: boolean): string =>
       hasValue
-        ? "the last valid version stays in use until a restart"
+        ? "the last valid version stays in use, but a restart would lose it"
         : "answers include all targets until it is loaded";
     const problems: GeoProblem[] = [];
     const add = (file: ChangingFile | undefined, of: FileState): void => {

@@ -154,6 +154,33 @@ test("new primaries take over at once, and do not change the served version or i
   assert.throws(() => secondary.reconfigure({ primaries: [] }), { code: "BadZone" });
 });
 
+for (const serial of [5, 10, 12])
+  test(`a zone is transferred in full from primaries that replace all others, with serial ${serial}`, async (t) => {
+    const { sim, open } = setup();
+    await primaryNode(sim, 2, makeZone(10));
+    await primaryNode(sim, 3, makeZone(serial));
+    const secondary = await open([at(2)]);
+    await sim.run({ untilMs: 1_000 });
+    const fetches = t.mock.method(ZoneTransferClient.prototype, "fetchRecords");
+    secondary.reconfigure({ primaries: [at(3)] });
+    await sim.run({ untilMs: 2_000 });
+    secondary.reconfigure({ primaries: [at(3), at(4)] });
+    await sim.run({ untilMs: 3_000 });
+    const fromSerials = fetches.mock.calls.map((call) => call.arguments[0].haveSerial);
+    assert.deepEqual([fromSerials, secondary.zone.serial], [[undefined], serial]);
+  });
+
+test("the previous copy stays if the zone cannot be saved in a new folder", async (t) => {
+  const { sim, node, open } = setup();
+  await primaryNode(sim, 2, makeZone(10));
+  const secondary = await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 1_000 });
+  t.mock.method(node.runtime.disk, "replace", () => Promise.reject(new Error("read-only")));
+  secondary.reconfigure({ primaries: [at(2)], copyFolder: "typo" });
+  await sim.run({ untilMs: 2_000 });
+  assert.equal((await open([at(9)], { copyFolder: "zones" })).state.serial, 10);
+});
+
 test("the copy in a new folder is loaded by an empty zone, and replaced by a served one", async () => {
   const { sim, open } = setup();
   await primaryNode(sim, 2, makeZone(10));

@@ -116,6 +116,8 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #hasRecords = false;
+  /** Set if the served version is from primaries that have all been replaced. Its serial says nothing about the new ones. */
+  #isFromOtherPrimaries = false;
   #problem: string | undefined;
   #checks = 0;
   #transfers = 0;
@@ -215,9 +217,14 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
+    let servers = this.#options.primaries.map(formatEndpoint);
     while (!this.#isClosed) {
       await this.#refreshUntilStopped();
       if (!this.#isClosed) this.#stop = new AbortController();
+      const previous = new Set(servers);
+      servers = this.#options.primaries.map(formatEndpoint);
+      this.#isFromOtherPrimaries ||= !servers.some((server) => previous.has(server));
+      this.#problem = undefined;
       for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
       this.#dueMs = this.#runtime.clock.monotonicMs();
       while (this.#options.copyFolder !== this.#copy?.folder) await this.#changeFolder();
@@ -247,6 +254,11 @@ export class SecondaryZone implements AsyncDisposable {
       }
       await this.#copy?.storeIfDue(this.zone, this.#checkedAtMs);
     }
+  }
+
+  /** Whether the primaries' serials and incremental transfers apply to the local records. */
+  get #isComparable(): boolean {
+    return this.#at === "current" && !this.#isFromOtherPrimaries;
   }
 
   /** Waits until a refresh is due. Returns the primaries that sent NOTIFY, which are tried first. */
@@ -290,8 +302,7 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #checkSerial(primary: Primary): Promise<CheckResult> {
-    // Transfer an empty or expired zone regardless of the serial.
-    if (this.#at !== "current") return "newer";
+    if (!this.#isComparable) return "newer";
     const verdict = await this.#options.client.query({
       name: this.zone.origin,
       type: "SOA",
@@ -348,7 +359,7 @@ export class SecondaryZone implements AsyncDisposable {
   ): Promise<{ readonly reason: string; readonly isTooLarge?: true } | undefined> {
     const { signal } = this.#stop;
     const origin = this.zone.origin;
-    const haveSerial = this.#at === "current" ? this.zone.serial : undefined;
+    const haveSerial = this.#isComparable ? this.zone.serial : undefined;
     for (let serial = haveSerial; ; serial = undefined) {
       let loader: RecordLoader | undefined;
       let deltaBytes = 0;
@@ -419,8 +430,8 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #adopt(loader: RecordLoader): Promise<void> {
-    // A difference from the released records would be a wrong IXFR for downstream secondaries.
-    const swap = this.#at === "expired";
+    // A difference from released or unrelated records would be a wrong IXFR for downstream secondaries.
+    const swap = this.#at === "expired" || this.#isFromOtherPrimaries;
     const loaded = loader.end();
     this.#compactor.builtFreeBytes = loaded.tree.freeOctets;
     await this.zone.adopt(loaded, new WorkSlices(this.#runtime.clock), { swap });
@@ -454,7 +465,7 @@ export class SecondaryZone implements AsyncDisposable {
     }
   }
 
-  /** Runs the jobs in order. Abandons them if the zone is closed, or changes so that their work is stale. */
+  /** Runs the jobs in order. Abandons them if the zone is closed or reconfigured, or changes so that their work is stale. */
   async #runInSlices(...jobs: Steps<void>[]): Promise<void> {
     const slices = new WorkSlices(this.#runtime.clock);
     const { tree } = this.zone;
@@ -474,6 +485,7 @@ export class SecondaryZone implements AsyncDisposable {
     const { clock, random } = this.#runtime;
     if (this.#at !== "current") this.#log.info("secondary zone is up to date", { serial: this.zone.serial });
     this.#at = "current";
+    this.#isFromOtherPrimaries = false;
     this.#checkedAtMs = clock.now();
     this.zone.setReady();
     this.#problem = undefined;
@@ -515,12 +527,17 @@ export class SecondaryZone implements AsyncDisposable {
 
   /** Leaves no outdated copy in either folder, because a restart with that folder would roll the zone back. */
   async #changeFolder(): Promise<void> {
-    await this.#copy?.remove();
+    const previous = this.#copy;
     this.#copy = this.#openCopy();
     if (this.#at === "empty") return this.#loadCopy();
     await this.#copy?.remove();
     if (this.#at === "current") this.#copy?.mark("content");
     await this.#copy?.store(this.zone, this.#checkedAtMs);
+    // If the save failed, the new folder may be a mistake, and the previous copy is the only one.
+    if (this.#copy?.dueMs !== undefined) return;
+    await previous?.remove();
+    // Both paths may lead to the same folder.
+    if (this.#at === "current") this.#copy?.mark("content");
   }
 
   async #loadCopy(): Promise<void> {
