@@ -324,3 +324,33 @@ test("an embedded Ingress that is restored without an owner is adopted again", a
     [[metadata.uid, true]],
   );
 });
+
+test("a host on a failed listener stays down when its proxy recovers while the route is too complex", async () => {
+  const [name, ip] = ["conflicted", "192.0.2.151"];
+  await createProxy(fixture, name, { ip });
+  await fixture.create(gateways, name, {
+    spec: { listeners: [{ name: "web", protocol: "HTTP", port: 80 }] },
+  });
+  await fixture.patchStatus(gateways, name, { addresses: [{ value: ip }] });
+  const rulesFor = (services: readonly string[]) => [
+    { backendRefs: services.map((each) => ({ name: each, port: 80 })) },
+  ];
+  await fixture.create(routes, name, {
+    spec: { hostnames: [hostOf(name)], parentRefs: [{ name }], rules: rulesFor(["up"]) },
+  });
+  await fixture.gslb(name, refTo(routes, name));
+  await fixture.settle(15_000);
+  assert.match(await fixture.dig(hostOf(name)), /192\.0\.2\.151/);
+  const conditions = [{ type: "Conflicted", status: "True", reason: "HostnameConflict" }];
+  const rules = rulesFor(Array.from({ length: 1_001 }, (_, index) => `s${index}`));
+  for (const step of [
+    () => fixture.patchStatus(gateways, name, { listeners: [{ name: "web", conditions }] }),
+    () => fixture.setReady(name, false),
+    () => fixture.patch(routes, name, { spec: { rules } }),
+    () => fixture.setReady(name, true),
+  ]) {
+    await step();
+    await fixture.settle(15_000);
+    assert.equal(await fixture.dig(hostOf(name)), "nodata");
+  }
+});

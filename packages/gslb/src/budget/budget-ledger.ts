@@ -134,7 +134,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         grantedBytes: demand.heldBytes,
       });
     else if (this.#refused.has(id) || !this.#displacesNothing(demand)) this.#allocate();
-    // A changed object is about to be served with this grant. Other requests may only look up its names.
+    // The caller applies the grant of a changed demand itself. An unchanged one may only be a lookup of names, so its event stays.
     if (this.#demands.get(id) !== before) this.#changed.delete(id);
     return this.#refused.get(id)?.object;
   }

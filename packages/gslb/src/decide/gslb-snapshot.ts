@@ -105,7 +105,7 @@ export interface ReferenceProblem {
 
 /** The result of resolving a Gslb's reference. */
 export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> & {
-  /** What the proxies in the status show without the referenced object. If that is resolved, it is set only during an outage. */
+  /** The health of the Services in `status.proxies`. For a resolved reference, it is set only if they may explain every outage. */
   readonly proxyHealth?: ProxyHealth;
 } & (
     | {

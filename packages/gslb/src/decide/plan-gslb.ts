@@ -260,7 +260,7 @@ function* hostStatuses(
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
-    // The listed Services are used if the reference fails later. They are left out for an outage that would then go unnoticed.
+    // Omit the Services unless `status.proxies` shows this outage, or the host would be published once the reference fails.
     const isCutOff = outage !== undefined && reference.proxyHealth?.outage === undefined;
     const reachable = services.filter(({ isRefused = false }) => !isRefused && !isCutOff);
     servers.push({

@@ -349,24 +349,29 @@ for (const [name, pathCount, hostCount, reported] of [
     }
   });
 
-test("a host recovers with its proxy if its Ingress became too complex during the outage", async () => {
-  const { fleet, cluster, settle, answer } = await open();
-  await settle(createBackend(cluster().client, "proxy"));
-  const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
-  await settle(cluster().client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
-  await settle(setBackendReady(cluster().client, "proxy", false));
-  const paths = times(1_001, (index) => ({
-    path: `/${index}`,
-    pathType: "Prefix",
-    backend: { service: { name: `s${index}`, port: { number: 80 } } },
-  }));
-  const body = { spec: { rules: [{ host: `app.${zone}`, http: { paths } }] } };
-  await settle(cluster().client.patch(ingressType, ref("app"), { type: "merge", body }));
-  await settle((await fleet.restart("eu")).ready);
-  assert.deepEqual(answer("app"), []);
-  await settle(setBackendReady(cluster().client, "proxy", true));
-  assert.deepEqual(answer("app"), ["192.0.2.1"]);
-});
+for (const [name, created] of [
+  ["app", "before"],
+  ["late", "during"],
+] as const)
+  test(`a host that was created ${created} an outage recovers with its proxy, although its Ingress became too complex`, async () => {
+    const { fleet, cluster, settle, answer, createApp } = await open();
+    await settle(createBackend(cluster().client, "proxy"));
+    const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
+    await settle(cluster().client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
+    await settle(setBackendReady(cluster().client, "proxy", false));
+    await settle(createApp("late"));
+    const paths = times(1_001, (index) => ({
+      path: `/${index}`,
+      pathType: "Prefix",
+      backend: { service: { name: `s${index}`, port: { number: 80 } } },
+    }));
+    const body = { spec: { rules: [{ host: `${name}.${zone}`, http: { paths } }] } };
+    await settle(cluster().client.patch(ingressType, ref(name), { type: "merge", body }));
+    await settle((await fleet.restart("eu")).ready);
+    assert.deepEqual(answer(name), []);
+    await settle(setBackendReady(cluster().client, "proxy", true));
+    assert.deepEqual(answer(name), ["192.0.2.1"]);
+  });
 
 test("hosts whose Ingress is too complex follow a proxy that has a load balancer name", async () => {
   const { cluster, settle, answer } = await open();

@@ -69,7 +69,8 @@ interface Silence {
   /** The relays whose last transfer failed. */
   readonly failed: Set<string>;
   /** The last failed transfer, and until when that relay's report shows that the peer is alive. */
-  lastFailure?: { readonly via: string; readonly reason: string | undefined; readonly untilMs: number };
+  lastFailure?:
+    { readonly via: string; readonly reason: string | undefined; readonly untilMs: number } | undefined;
   /** The running transfers. Retries have their own slot, or a faulty relay that responds first would block the others. */
   readonly transfers: Set<"first" | "retry">;
 }
@@ -212,11 +213,12 @@ export class RelayClient {
       // Let another relay try.
       silence.failed.add(relay.geoTag);
       // An oversized zone is not requested again at once, so later attempts have no reason of their own.
-      const reason = ("failure" in result ? result.failure : undefined) ?? silence.lastFailure?.reason;
+      const earlier = silence.lastFailure?.via === relay.geoTag ? silence.lastFailure.reason : undefined;
+      const reason = ("failure" in result ? result.failure : undefined) ?? earlier;
       silence.lastFailure = { via: relay.geoTag, reason, untilMs: this.#validUntilMs(report, silence) };
       if (relay.geoTag === silence.current?.geoTag) silence.current = undefined;
     } else if (result.change !== undefined) {
-      silence.laggingSinceMs = undefined;
+      silence.laggingSinceMs = silence.lastFailure = undefined;
       onViewChange(result.change, sourceOf(report));
       this.#reportContact(report, silence);
     }

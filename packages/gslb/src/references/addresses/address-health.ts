@@ -7,7 +7,7 @@ import {
   ignoreDataPlaneAnnotation,
   isAnnotationTrue,
 } from "../../resources/gslb-annotations.ts";
-import type { Gslb } from "../../resources/gslb.ts";
+import type { Gslb, GslbProxy } from "../../resources/gslb.ts";
 import { proxiesMax } from "../../resources/status-limits.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { joinMessages } from "../../text/short-text.ts";
@@ -40,10 +40,17 @@ export function withProxyHealth(
   facts: AddressFacts,
 ): ReferenceOutcome {
   if (reference.kind === "failed")
-    return reference.gone ? reference : { ...reference, proxyHealth: lastProxyHealth(gslb, facts) };
+    return reference.gone
+      ? reference
+      : { ...reference, proxyHealth: lastProxyHealth(gslb, gslb.status?.proxies, facts) };
   const judged = withAddressHealth(reference, facts);
-  const hasOutage = judged.servers.some(({ outage }) => outage !== undefined);
-  return hasOutage ? { ...judged, proxyHealth: lastProxyHealth(gslb, facts) } : judged;
+  if (judged.servers.every(({ outage }) => outage === undefined)) return judged;
+  // A host that no listener accepts stays down when the proxy recovers.
+  if (reference.servers.some(({ outage, dataPlane }) => outage !== undefined && dataPlane === undefined))
+    return judged;
+  // Prefer the stored list, because k8gb's CRD prunes it.
+  const proxies = gslb.status?.servers?.length ? gslb.status.proxies : reference.proxies;
+  return { ...judged, proxyHealth: lastProxyHealth(gslb, proxies, facts) };
 }
 
 /** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */
@@ -125,8 +132,12 @@ function judge(
  * Judges a Gslb's addresses without its referenced object, by the proxies that its status lists. The ports of its hosts are
  * unknown, so a proxy is down only if it has no ready endpoint at all.
  */
-function lastProxyHealth(gslb: Gslb, { reads, exposed, lastKnown }: AddressFacts): ProxyHealth {
-  const known = new Set(gslb.status?.proxies?.slice(0, proxiesMax).map(({ service }) => service));
+function lastProxyHealth(
+  gslb: Gslb,
+  listed: readonly GslbProxy[] | undefined,
+  { reads, exposed, lastKnown }: AddressFacts,
+): ProxyHealth {
+  const known = new Set(listed?.slice(0, proxiesMax).map(({ service }) => service));
   if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return {};
   // Behind several Gateways, a host knows only the addresses that it publishes, so a withdrawn one could not return.
   if (exposed.hosts !== undefined) return {};
