@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ZoneTransferClient } from "@meridian/dns";
 import { ObservedFleet } from "./observers/observed-fleet.ts";
 
-test("a cluster reports that its zone is too large for the witness, until it fits", async (t) => {
+test("a cluster reports that its zone is too large for a witness that only relays, until it fits", async (t) => {
   const fleet = await ObservedFleet.open(1, {
     tags: ["eu", "us"],
     hasWitness: true,
@@ -12,7 +12,7 @@ test("a cluster reports that its zone is too large for the witness, until it fit
   });
   const failureAfterRestart = async () => {
     fleet.killWitness();
-    await fleet.startWitness();
+    await fleet.startWitness(undefined, false);
     await fleet.pass(10_000);
     return fleet.clusters.get("eu")!.operator.readings.witnesses![0]!.failure;
   };

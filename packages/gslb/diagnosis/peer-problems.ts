@@ -48,7 +48,7 @@ export function witnessProblems(clusters: readonly ClusterFacts[]): readonly Pro
     reason: "WitnessUnreachable",
     message: `${listed(group.map(({ name }) => name))} cannot use the witness ${group[0].server}: ${group[0].failure}`,
     remedy:
-      "Check the witness's key, --zones and --peers, and that it and the clusters reach each other over UDP and TCP.",
+      "Check the witness's key, --zones, --peers and memory limit, and that it and the clusters reach each other over UDP and TCP.",
   }));
 }
 

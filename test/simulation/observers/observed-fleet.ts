@@ -94,12 +94,15 @@ export class ObservedFleet extends SimulatedFleet {
   }
 
   /** @param serverOf the address that its settings give for a cluster */
-  async startWitness(serverOf: (tag: string) => string = (tag) => this.#serverOf(tag)): Promise<void> {
+  async startWitness(
+    serverOf: (tag: string) => string = (tag) => this.#serverOf(tag),
+    probes = true,
+  ): Promise<void> {
     const node = this.#witness!;
     const config = parseWitnessConfig({
       MERIDIAN_WITNESS_ZONES: zoneName,
       MERIDIAN_PEERS: this.layout.tags.map((tag) => `${tag}=${serverOf(tag)}`).join(),
-      MERIDIAN_HEALTH_CHECK_NETWORKS: networks,
+      ...(probes && { MERIDIAN_HEALTH_CHECK_NETWORKS: networks }),
     }) as WitnessConfig;
     const listen = [{ address: witnessAddress, port: 53 }];
     await this.complete(

@@ -101,8 +101,10 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   /** Call it once the Gslbs have been planned, so that the first report is complete. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const { checks, witnesses } = this.#options;
-    const isNeeded = (): boolean => checks.isEnabled || witnesses.length > 0 || !this.#candidates.isEmpty;
+    const { checks, witnesses, isWitness } = this.#options;
+    // Even a witness that only relays must report which clusters it reaches.
+    const isNeeded = (): boolean =>
+      isWitness || checks.isEnabled || witnesses.length > 0 || !this.#candidates.isEmpty;
     this.#isRunning = true;
     for (;;) {
       while (!isNeeded()) {
