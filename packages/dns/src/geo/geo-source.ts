@@ -96,7 +96,7 @@ export class GeoSource {
   #unusableMap: string | undefined;
   /** Forces a state to be published even if no file loads, so that `trusted` and changed options take effect. */
   #mustPublish: boolean;
-  /** Delays that after it has failed for lack of memory. */
+  /** The polls until `#mustPublish` is tried again, after there was too little memory. */
   #pollsToSkip = 0;
   #sleepAbort = new AbortController();
   #reported = "[]";
