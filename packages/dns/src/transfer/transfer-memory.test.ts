@@ -22,6 +22,13 @@ function putLarge(zone: Zone, index: number, strings = 60): void {
   );
 }
 
+/** A zone of about 3 MiB. */
+function makeLargeZone(): Zone {
+  const zone = makeZone();
+  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  return zone;
+}
+
 test("a zone over the memory limit is refused with backoff, and accepted once it fits", async () => {
   const { sim, node, open } = setup();
   const zone = makeZone();
@@ -84,8 +91,7 @@ test("memory that IXFRs have freed is reclaimed before it causes a refusal", asy
 
 test("a refusal names the memory of the served version, and how to release it", async () => {
   const { sim, open } = setup();
-  const zone = makeZone();
-  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  const zone = makeLargeZone();
   await primaryNode(sim, 2, zone);
   const secondary = await open([at(2)], { memory: memoryOf(6) });
   await sim.run({ untilMs: 5_000 });
@@ -137,8 +143,7 @@ test("zones share the memory limit, and each leaves some of it to the others", (
 
 test("a saved copy is read in parts, and only as far as the zone fits", async () => {
   const { sim, node, open } = setup();
-  const zone = makeZone();
-  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  const zone = makeLargeZone();
   await primaryNode(sim, 2, zone);
   await open([at(2)], { copyFolder: "zones" });
   await sim.run({ untilMs: 5_000 });
@@ -164,8 +169,7 @@ test("a saved copy is read in parts, and only as far as the zone fits", async ()
 
 test("the process's memory is measured throughout a transfer, a save and a load", async () => {
   const { sim, open } = setup();
-  const zone = makeZone();
-  for (let index = 0; index < 200; index++) putLarge(zone, index);
+  const zone = makeLargeZone();
   await primaryNode(sim, 2, zone);
   let checks = 0;
   const checkMemory = (): void => void checks++;

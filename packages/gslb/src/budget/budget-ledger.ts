@@ -70,10 +70,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   get reading(): BudgetReading {
     let usedBytes = this.#demanded.sum + this.#cacheBytes;
-    for (const [id, { object }] of this.#refused) {
-      const bytes = this.#demands.get(id)?.bytes;
-      if (bytes !== undefined) usedBytes -= Math.max(0, bytes - object.grantedBytes);
-    }
+    for (const id of this.#refused.keys())
+      usedBytes -= (this.#demands.get(id)?.bytes ?? 0) - this.#grantOf(id);
     return {
       limitBytes: this.#limits.totalBytes,
       usedBytes,
@@ -90,7 +88,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     let object = { budget: "object", limitBytes: objectBytes, name: "", usedBytes: 0 };
     for (const [id, demand] of this.#demands) {
       if (demand.kind === "Zone") continue;
-      const bytes = Math.min(demand.bytes, this.#refused.get(id)?.object.grantedBytes ?? Infinity);
+      const bytes = this.#grantOf(id);
       granted.add(demand.namespace, bytes);
       if (bytes > object.usedBytes) object = { ...object, name: id, usedBytes: bytes };
       const usedBytes = granted.of(demand.namespace);
@@ -174,7 +172,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   /** 0 for an unknown object. */
   grantedBytes(kind: Demand["kind"], key: string): number {
-    const id = idOf(kind, key);
+    return this.#grantOf(idOf(kind, key));
+  }
+
+  #grantOf(id: string): number {
     // A refusal stays until the next allocation, even if its object has shrunk or was deleted.
     return Math.min(
       this.#demands.get(id)?.bytes ?? 0,
