@@ -639,7 +639,7 @@ const zoneConditions: readonly Condition[] = [
       [
         "PeerRelayed",
         "False",
-        "A peer does not answer directly, but another cluster relays its view. Answers are not affected.",
+        "A peer does not answer directly, but another cluster relays its view. Answers are not affected, unless the message also reports failing transfers.",
         "Check the network path to the peer's DNS port.",
       ],
       [

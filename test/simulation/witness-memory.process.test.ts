@@ -3,29 +3,28 @@ import { test } from "node:test";
 import { ZoneTransferClient } from "@meridian/dns";
 import { ObservedFleet } from "./observers/observed-fleet.ts";
 
-test("a cluster reports that its zone is too large for a witness that only relays, until it fits", async (t) => {
-  const fleet = await ObservedFleet.open(1, {
-    tags: ["eu", "us"],
-    hasWitness: true,
-    replicated: [],
-    keyless: [],
-  });
-  const failureAfterRestart = async () => {
-    fleet.killWitness();
-    await fleet.startWitness(undefined, false);
-    await fleet.pass(10_000);
-    return fleet.clusters.get("eu")!.operator.readings.witnesses![0]!.failure;
-  };
+test("a cut link splits no answer if the zones are too large for the witness and for both clusters", async (t) => {
   const fetchZone = Reflect.get(ZoneTransferClient.prototype, "fetchZone");
-  // Only the restarted witness needs a whole zone.
-  const refuseWholeZones: typeof fetchZone = async function (this: ZoneTransferClient, request) {
-    const isWhole = request.zone.startsWith("_localtargets.") && request.haveSerial === undefined;
-    return isWhole
+  const refuseViews: typeof fetchZone = async function (this: ZoneTransferClient, request) {
+    return request.zone.startsWith("_localtargets.")
       ? { kind: "unreachable", reason: "too large", isTooLarge: true }
       : fetchZone.call(this, request);
   };
-  const refusal = t.mock.method(ZoneTransferClient.prototype, "fetchZone", refuseWholeZones);
-  assert.match((await failureAfterRestart())!, /too large for it to relay; raise its memory limit/);
-  refusal.mock.restore();
-  assert.equal(await failureAfterRestart(), undefined);
+  t.mock.method(ZoneTransferClient.prototype, "fetchZone", refuseViews);
+  const layout = { tags: ["eu", "us"], hasWitness: true, replicated: ["eu"], keyless: [] };
+  const fleet = await ObservedFleet.open(1, layout);
+  const answers = new Set<string>();
+  const assertAnswersStay = async (tags: readonly string[]) => {
+    answers.clear();
+    await fleet.pass(40_000);
+    assert.deepEqual([...answers], [tags.flatMap((tag) => fleet.addressesOf(tag)).join()]);
+  };
+  fleet.simulation.onStep(() => {
+    for (const replica of ["eu", "eu2", "us"]) answers.add(fleet.records(replica).join());
+  });
+  fleet.cut("eu", "us");
+  await assertAnswersStay(["eu", "us"]);
+  await fleet.setReady("us", false);
+  await fleet.pass(5_000);
+  await assertAnswersStay(["eu"]);
 });

@@ -9,7 +9,6 @@ import { indexReport, type ReportIndex } from "./report-index.ts";
 export interface ReportSummary extends Pick<ObserverReport, "process"> {
   readonly geoTag: ObserverReport["geoTag"];
   readonly reaches: ObserverReport["reaches"];
-  readonly oversized: ObserverReport["oversized"];
   /** The verdicts on this cluster, and the reporting cluster's own failures. */
   readonly index: ReportIndex;
   /** Equal for reports that ask for the same probes. */
@@ -52,7 +51,7 @@ function ignore(): void {}
 function* decode(sets: readonly RecordSet[], self: string): Steps<DecodedReport | undefined> {
   const report = yield* parseReportRecords(sets);
   if (report === undefined) return undefined;
-  const { process, geoTag, reaches, oversized, candidates } = report;
+  const { process, geoTag, reaches, candidates } = report;
   const index = yield* indexReport({
     candidates,
     observed: report.observed.filter((each) => each.geoTag === self),
@@ -61,16 +60,7 @@ function* decode(sets: readonly RecordSet[], self: string): Steps<DecodedReport 
     candidates: [],
     observed: report.observed.filter((each) => each.geoTag !== self && each.geoTag !== geoTag),
   });
-  return {
-    process,
-    geoTag,
-    reaches,
-    oversized,
-    candidates,
-    index,
-    others,
-    ...(yield* summarizeProbes(candidates)),
-  };
+  return { process, geoTag, reaches, candidates, index, others, ...(yield* summarizeProbes(candidates)) };
 }
 
 function* summarizeProbes(

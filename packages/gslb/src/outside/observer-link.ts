@@ -13,16 +13,12 @@ export class ObserverLink {
   observed: readonly ObservedAddress[] | undefined;
   /** Why the last poll failed. */
   failure: string | undefined;
-  /** See `Counterpart.isOversized`. */
-  isOversized = false;
   readonly #clock: Clock;
   /** Absent for a witness, or if checks are off. */
   readonly #probes: PeerProbes | undefined;
   #probeUpdate: Steps | undefined;
   /** Whether the peer's candidates fitted the budget at the last poll. */
   #mayProbe = false;
-  /** Whether the witness's last report lists this cluster as `oversized`. */
-  #isRefused = false;
   #isPolling = false;
   #polledAtMs = -Infinity;
   #succeededAtMs: number;
@@ -43,10 +39,9 @@ export class ObserverLink {
     return this.#clock.monotonicMs() - this.#succeededAtMs > reportLifetimeMs;
   }
 
-  /** Why the link is unusable, unless that may be temporary. */
+  /** Why the link has been unusable for as long as a report counts, if it has. */
   get lastingFailure(): string | undefined {
     if (this.isLost) return this.failure;
-    if (this.#isRefused) return "this cluster's zone is too large for it to relay; raise its memory limit";
     return this.#succeededAtMs - this.#reachedAtMs > reportLifetimeMs
       ? "it does not reach this cluster at the address in its --peers"
       : undefined;
@@ -74,7 +69,6 @@ export class ObserverLink {
       this.failure = undefined;
       this.#succeededAtMs = nowMs;
       if (report.reaches?.includes(self.toLowerCase()) !== false) this.#reachedAtMs = nowMs;
-      this.#isRefused = report.oversized?.includes(self.toLowerCase()) === true;
       const candidates = this.#admit(report);
       if (candidates === undefined) return;
       this.#probeUpdate = this.#updateProbes(candidates, verdicts);

@@ -16,8 +16,6 @@ export interface ObserverReport {
   readonly geoTag?: string;
   /** Only for a witness: the lowercase geo tags of the clusters that it reaches. */
   readonly reaches?: readonly string[];
-  /** Only for a witness: the lowercase geo tags of the clusters whose zones are too large for it to relay. */
-  readonly oversized?: readonly string[];
   /** The addresses that the others should probe. */
   readonly candidates: readonly Candidate[];
   /** One entry for each cluster whose candidates it currently reads. */
@@ -82,7 +80,6 @@ const outlineSchema = objectOf<ObserverReport>({
   process: name,
   geoTag: v.optional(name),
   reaches: v.optional(v.array(name)),
-  oversized: v.optional(v.array(name)),
   candidates: v.array(unchecked<Candidate>()),
   observed: v.array(
     objectOf<ObservedCluster>({ geoTag: name, addresses: v.array(unchecked<ObservedAddress>()) }),

@@ -141,16 +141,13 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
   #counterparts(zone: string): readonly Counterpart[] {
     const { peers, witnesses } = this.#options;
     return [
-      ...peers
-        .sessions(zone)
-        .map(({ geoTag, contact, sharedKey, notifyServers, heartbeat, isOversized }) => ({
-          name: geoTag,
-          isWitness: false,
-          // A peer behind a cut link is not probed, so that the cut moves no traffic.
-          servers: contact.isUp && contact.via === undefined && sharedKey !== undefined ? notifyServers : [],
-          isRestarting: heartbeat?.status === "restarting",
-          isOversized,
-        })),
+      ...peers.sessions(zone).map(({ geoTag, contact, sharedKey, notifyServers, heartbeat }) => ({
+        name: geoTag,
+        isWitness: false,
+        // A peer behind a cut link is not probed, so that the cut moves no traffic.
+        servers: contact.isUp && contact.via === undefined && sharedKey !== undefined ? notifyServers : [],
+        isRestarting: heartbeat?.status === "restarting",
+      })),
       ...witnesses.map((server) => ({
         name: witnessName(server),
         isWitness: true,

@@ -20,8 +20,6 @@ export interface Counterpart {
   readonly servers: readonly Endpoint[];
   /** Whether it has announced a restart, through which its reports still count. */
   readonly isRestarting: boolean;
-  /** Whether its zone is too large for this process to transfer, and so to relay. */
-  readonly isOversized?: boolean;
 }
 
 export interface ZoneObserverOptions extends ReportReaderOptions {
@@ -90,7 +88,6 @@ export class ZoneObserver {
       const { name, isWitness, servers, isRestarting } = counterpart;
       const geoTag = isWitness ? undefined : name.toLowerCase();
       const { link, tasks } = getOrInsert(this.#links, name, () => this.#open(counterpart));
-      link.isOversized = counterpart.isOversized === true;
       if (isRestarting) link.renew();
       else link.expire();
       if (key === undefined) link.failure = "this cluster has no peer key";
@@ -111,15 +108,7 @@ export class ZoneObserver {
     const reaches = isWitness
       ? links.flatMap(({ name, link }) => (link.isLost ? [] : name.toLowerCase()))
       : undefined;
-    const oversized = links.flatMap(({ name, link }) =>
-      isWitness && link.isOversized ? name.toLowerCase() : [],
-    );
-    const reportInputs = [
-      candidates,
-      reaches?.join(),
-      oversized.join(),
-      ...links.map(({ link }) => link.observed),
-    ];
+    const reportInputs = [candidates, reaches?.join(), ...links.map(({ link }) => link.observed)];
     if (!areSame(reportInputs, this.#reportInputs)) {
       const observed = links.flatMap(({ name, link: { observed: addresses } }) =>
         addresses === undefined ? [] : [{ geoTag: name.toLowerCase(), addresses }],
@@ -128,7 +117,6 @@ export class ZoneObserver {
       this.#report = {
         ...this.#identity,
         ...(reaches && { reaches }),
-        ...(oversized.length > 0 && { oversized }),
         candidates,
         observed: reachesNothing(observed) ? [] : observed,
       };

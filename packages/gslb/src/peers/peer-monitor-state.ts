@@ -1,4 +1,5 @@
 import { initialLiveness, type Liveness } from "./liveness.ts";
+import type { Forwarder } from "./relay/forwarded-query.ts";
 
 /** A renewable period in which an unresponsive peer keeps its targets. */
 export interface GracePeriod {
@@ -36,6 +37,8 @@ export interface MonitorState {
   readonly restartWindow?: GracePeriod | undefined;
   /** Present while a relay's report shows that the peer is alive. */
   readonly relayGrace?: GracePeriod | undefined;
+  /** From the last relayed contact. Read it with `forwarderOf`. */
+  readonly forwarder?: Forwarder | undefined;
   /** The peer was declared dead, and neither it nor another cluster has shown since that it is alive. */
   readonly isDeclaredDead: boolean;
   readonly last?: LastResponse;
@@ -108,6 +111,11 @@ export function isUnresponsive({ liveness }: MonitorState): boolean {
 /** Whether the peer has stopped responding, or has not yet started. False for one that drops only heartbeats. */
 export function needsRelay({ liveness, answersQueries }: MonitorState): boolean {
   return liveness.status === "unknown" ? !answersQueries : liveness.status !== "alive";
+}
+
+/** The relay that the session's queries go through, if any. */
+export function forwarderOf(state: MonitorState): Forwarder | undefined {
+  return state.relayGrace !== undefined && needsRelay(state) ? state.forwarder : undefined;
 }
 
 export function isInGrace({ restartWindow, relayGrace }: MonitorState): boolean {

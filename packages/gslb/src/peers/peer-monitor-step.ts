@@ -41,6 +41,7 @@ export type MonitorEffect =
   | { readonly do: "prefer server"; readonly server: Endpoint }
   | { readonly do: "declare dead"; readonly reason: string }
   | { readonly do: "follow serial"; readonly serial: number }
+  | { readonly do: "poll through relay"; readonly serial: number }
   | { readonly do: "use relayed view"; readonly contact: RelayedContact }
   | { readonly do: "log restart"; readonly windowSeconds: number }
   | {
@@ -239,13 +240,16 @@ function readAnnouncement(
 
 function afterRelayedContact(step: MonitorStep, contact: RelayedContact, facts: MonitorFacts): MonitorStep {
   const isDown = isUnreachable(facts.reachability);
+  const { forwarder } = contact;
+  const isUsable = contact.isViewCurrent || forwarder !== undefined;
   // An outdated view may stay in use during its transfer, but must not come back into use.
-  if (isDown && !contact.isViewCurrent) return step;
-  step = grantIndirectly(step, { name: "relayGrace", ms: contact.validForMs }, facts);
-  if (!contact.isViewCurrent) return step;
+  if (isDown && !isUsable) return step;
+  step = grantIndirectly(next(step, { forwarder }), { name: "relayGrace", ms: contact.validForMs }, facts);
+  if (!isUsable) return step;
   // If the peer has not answered for two polls either, the link is cut.
   if (facts.atMs - (step.state.lastHeardAtMs ?? -Infinity) > 2 * facts.periodMs)
     step = markLinkDown(step, facts);
+  if (forwarder !== undefined) return next(step, {}, { do: "poll through relay", serial: forwarder.serial });
   // While the peer is only suspect, its view still counts as direct.
   return isDown || isUnresponsive(step.state) ? next(step, {}, { do: "use relayed view", contact }) : step;
 }

@@ -6,6 +6,7 @@ import { maxSilenceMs } from "./liveness.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";
 import {
   absenceOf,
+  forwarderOf,
   heartbeatReport,
   initialMonitorState,
   isInGrace,
@@ -24,9 +25,10 @@ import {
   type MonitorTimer,
 } from "./peer-monitor-step.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
-import { orderedServers } from "./peer-session-state.ts";
+import { orderedServers, relayOf } from "./peer-session-state.ts";
 import { afterAttempt, afterWait, type Repeats } from "./query-repeats.ts";
-import { isUnreachable } from "./reachability.ts";
+import { isReachable, isUnreachable } from "./reachability.ts";
+import { queryThrough } from "./relay/forwarded-query.ts";
 import { RelayClient, type Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
 import type { SerialChecker } from "./serial-checker.ts";
@@ -101,8 +103,13 @@ export class PeerMonitor {
     return heartbeatReport(this.#state);
   }
 
+  /** See `SessionContext.isUnresponsive`. */
   get isUnresponsive(): boolean {
-    return isUnresponsive(this.#state);
+    return isUnresponsive(this.#state) && !this.isForwarding;
+  }
+
+  get isForwarding(): boolean {
+    return forwarderOf(this.#state) !== undefined;
   }
 
   get absence(): Absence | undefined {
@@ -119,13 +126,14 @@ export class PeerMonitor {
     return { geoTag: options.geoTag, servers: orderedServers(state()), timeoutMs };
   }
 
-  /** The report for a cluster that cannot reach the peer. `undefined` unless direct transfers keep the view current. */
+  /** The report for a cluster that cannot reach the peer. `undefined` unless the peer itself has signed its current serial. */
   get relayReport(): RelayReport | undefined {
-    const { fetch } = this.#context.state();
-    const { serial } = this.#context.transfer.view;
+    const session = this.#context.state();
+    const serial =
+      session.fetch.mode === "transfer" ? this.#context.transfer.view.serial : session.signedSerial;
     const { lastHeardAtMs, liveness } = this.#state;
-    const isDirect = fetch.mode === "transfer" && fetch.via === undefined;
-    if (!isDirect || serial === undefined || lastHeardAtMs === undefined) return undefined;
+    if (relayOf(session) !== undefined || serial === undefined || lastHeardAtMs === undefined)
+      return undefined;
     const atMs = this.#clock.monotonicMs();
     const timeoutMs = maxSilenceMs(liveness, this.#parts.heartbeatMs);
     return { serial, ageMs: atMs - lastHeardAtMs, timeoutMs, restartMs: restartMsLeft(this.#state, atMs) };
@@ -163,7 +171,14 @@ export class PeerMonitor {
     let repeats: Repeats = { losses: 0, stalls: 0 };
     while (true) {
       const sent = { question, sentAtMs: this.#clock.monotonicMs(), wasInGrace: isInGrace(this.#state) };
-      const verdict = await this.#queryOnce(question);
+      const forwarder = forwarderOf(this.#state);
+      const verdict = await (forwarder === undefined
+        ? this.#queryOnce(question)
+        : queryThrough(forwarder, question, this.#parts.dnsClient));
+      if (verdict === "declined") {
+        await this.#clock.sleep(this.#parts.heartbeatMs, question.signal);
+        continue;
+      }
       let decision = afterAttempt(
         this.#state,
         { ...sent, verdict, endedAtMs: this.#clock.monotonicMs() },
@@ -171,7 +186,7 @@ export class PeerMonitor {
       );
       if (decision.do === "wait") {
         await this.#clock.sleep(this.#parts.heartbeatMs, question.signal);
-        decision = afterWait(this.#state, repeats);
+        decision = afterWait(this.#state, this.#clock.monotonicMs(), repeats);
       }
       if (decision.do === "end restart window") this.#dispatch({ seen: "rolled back" });
       if (decision.do !== "repeat") return verdict;
@@ -211,6 +226,13 @@ export class PeerMonitor {
     const { state, effects } = monitorStep(this.#state, input, facts);
     this.#state = state;
     for (const effect of effects) this.#perform(effect, atMs);
+    this.#reportForwarder();
+  }
+
+  /** While the peer is only suspect, it still counts as reached directly. */
+  #reportForwarder(): void {
+    const via = isUnresponsive(this.#state) ? forwarderOf(this.#state)?.geoTag : undefined;
+    if (via !== this.#context.state().forwardedVia) this.#context.dispatch({ seen: "forwarder", via });
   }
 
   #perform(effect: MonitorEffect, atMs: number): void {
@@ -236,8 +258,11 @@ export class PeerMonitor {
         return this.#refresh.trigger();
       case "recheck":
         return this.#parts.fetcher.recheck();
+      case "poll through relay":
+        if (!isReachable(state().reachability)) return this.#refresh.trigger();
+        return this.#perform({ do: "follow serial", serial: effect.serial }, atMs);
       case "follow serial": {
-        const isKnown = effect.serial === (transfer.view.serial ?? state().polledSerial);
+        const isKnown = effect.serial === transfer.view.serial || effect.serial === state().polledSerial;
         return followsSerial && !isKnown ? this.#parts.fetcher.checkSoon() : undefined;
       }
       case "confirm restart":
@@ -262,7 +287,8 @@ export class PeerMonitor {
     const { checker, fetcher } = this.#parts;
     const isDown = isUnreachable(this.#context.state().reachability);
     // A peer that is still starting cannot authenticate yet. A poll would drop its view and query every host.
-    if (checker.isKeyed && isDown && mayBeStarting(this.#state, this.#clock.monotonicMs())) return;
+    const isStarting = !this.isForwarding && mayBeStarting(this.#state, this.#clock.monotonicMs());
+    if (checker.isKeyed && isDown && isStarting) return;
     fetcher.refresh();
   }
 

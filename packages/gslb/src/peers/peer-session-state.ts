@@ -43,6 +43,10 @@ export interface PeerSessionState {
    * count, because it may come from a starting peer that has not loaded its key yet.
    */
   readonly lacksKey: boolean;
+  /** The serial that the peer signed in the last check, if its view could not be transferred. */
+  readonly signedSerial?: number | undefined;
+  /** The relay that forwards queries while the direct link is down. */
+  readonly forwardedVia?: string | undefined;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
   readonly polledSerial: number | undefined;
   /** Whether the latest fetch mode other than `undecided` was `polling`. */
@@ -62,6 +66,7 @@ export type PeerSessionInput =
   | { readonly seen: "refresh needed" }
   /** Another cluster reaches the peer, and the transferred view is as new as that cluster's. */
   | { readonly seen: "relayed contact"; readonly via: string; readonly source: string; readonly atMs: number }
+  | { readonly seen: "forwarder"; readonly via: string | undefined }
   /** A transfer changed the view without showing that the peer is alive: it was relayed, or the peer has died since. */
   | { readonly seen: "view change"; readonly change: ViewChange; readonly source: string }
   | { readonly seen: "signed notify" }
@@ -158,6 +163,8 @@ export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput
       return step({ ...state, isReconfigured: true }, { do: "poll now" });
     case "relayed contact":
       return afterRelayedContact(state, input);
+    case "forwarder":
+      return step({ ...state, forwardedVia: input.via });
     case "view change":
       return afterViewChange(state, input);
     case "signed notify":
@@ -188,9 +195,9 @@ export function orderedServers({ servers = [], preferredServer }: PeerSessionSta
   return [...servers.filter(isPreferred), ...servers.filter((server) => !isPreferred(server))];
 }
 
-/** The geo tag of the cluster that relays the peer's view, if any. */
-export function relayOf({ fetch }: PeerSessionState): string | undefined {
-  return fetch.mode === "transfer" ? fetch.via : undefined;
+/** The geo tag of the cluster that relays the peer's view or forwards queries to it, if any. */
+export function relayOf({ fetch, forwardedVia }: PeerSessionState): string | undefined {
+  return forwardedVia ?? (fetch.mode === "transfer" ? fetch.via : undefined);
 }
 
 type Seen<S extends PeerSessionInput["seen"]> = Extract<PeerSessionInput, { readonly seen: S }>;
@@ -207,6 +214,7 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
         isPolledWithKey: check.isAuthenticated,
+        signedSerial: check.isAuthenticated ? check.serial : undefined,
         lacksKey: !check.isAuthenticated && check.server !== undefined,
       };
       // The current round signs its queries, so each of them would time out before it is retried without the key.
@@ -246,9 +254,10 @@ function afterRelayedContact(
   state: PeerSessionState,
   { via, source, atMs }: Seen<"relayed contact">,
 ): PeerSessionStep {
+  const isSameRelay = state.fetch.mode === "transfer" && state.fetch.via === via;
   const effects: PeerSessionEffect[] = [
     { do: "stop host polling" },
-    { do: "record transferred", hosts: relayOf(state) === via ? [] : "all", source },
+    { do: "record transferred", hosts: isSameRelay ? [] : "all", source },
   ];
   if (state.fetch.mode !== "transfer") effects.push({ do: "report declared hosts" });
   const fetch: FetchState = { mode: "transfer", source, via };
@@ -288,7 +297,11 @@ function failAllHosts(state: PeerSessionState, reason: string, order: number): P
   const stop = { do: "stop host polling" } as const;
   if (state.fetch.mode === "undecided" && state.fetch.areHostsFailed) return step(state, stop);
   const fetch: FetchState = { mode: "undecided", areHostsFailed: true };
-  return step({ ...state, fetch, lacksKey: false }, stop, { do: "fail all hosts", reason, order });
+  return step({ ...state, fetch, lacksKey: false, signedSerial: undefined }, stop, {
+    do: "fail all hosts",
+    reason,
+    order,
+  });
 }
 
 function afterResponse(state: PeerSessionState, atMs: number): PeerSessionState {

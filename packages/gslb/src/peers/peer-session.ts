@@ -1,4 +1,4 @@
-import type { DnsClient, TsigKey } from "@meridian/dns";
+import type { DnsClient, DnsQueryOptions, TsigKey, Verdict } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -10,6 +10,7 @@ import { PeerSessionLog } from "./peer-session-log.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import {
   initialPeerSessionState,
+  orderedServers,
   peerSessionStep,
   relayOf,
   type PeerSessionEffect,
@@ -32,7 +33,7 @@ export interface PeerContact {
   readonly lastResponseAtMs: number | undefined;
   /** The fetch mode: `nothing` is undecided, `copy` is zone transfer, and `questions` is per-host polling. */
   readonly mode: "nothing" | "copy" | "questions";
-  /** The cluster that relays the peer's view. Absent unless the peer is up and does not answer directly. */
+  /** The cluster that relays the peer's view, or forwards queries to it. Absent unless the peer is up and does not answer directly. */
   readonly via?: string;
 }
 
@@ -90,6 +91,7 @@ export class PeerSession {
       periodMs,
       tasks,
       clock: runtime.clock,
+      isForwarded: () => this.#state.forwardedVia !== undefined,
       openMemory: memory && ((view) => memory.open(geoTag, view)),
       onFailureChange: (failure) => this.#onTransferChange(failure),
     });
@@ -183,6 +185,24 @@ export class PeerSession {
   /** See `PeerMonitor.relayReport`. */
   get relayReport(): RelayReport | undefined {
     return this.#monitor?.relayReport;
+  }
+
+  /** Sends the peer a query that another cluster has relayed. It is neither repeated nor relayed again. */
+  forward(question: Pick<DnsQueryOptions, "name" | "type" | "signal">): Promise<Verdict> {
+    const { dnsClient, deadlineMs } = this.#options;
+    const servers = orderedServers(this.#state);
+    return dnsClient.query({
+      ...question,
+      servers,
+      deadlineMs,
+      key: this.#transfer.key,
+      followsAliases: false,
+    });
+  }
+
+  /** The client to query the peer with while a relay forwards the queries; otherwise `undefined`. */
+  get forwardingClient(): Pick<DnsClient, "query"> | undefined {
+    return this.#monitor?.isForwarding === true ? this.#monitor : undefined;
   }
 
   /** `undefined` if heartbeats are disabled. */

@@ -18,18 +18,21 @@ export interface PrivateZones {
   readonly beforeTransfer?: (origin: string) => Promise<void>;
   readonly zone: (origin: string) => Zone | undefined;
   /** The response to an SOA query, or `undefined` to refuse it. */
-  readonly soaSections: (origin: string) => Partial<Pick<Message, "answers" | "additional">> | undefined;
+  readonly soaSections: (origin: string) => ResponseParts | undefined;
+  /** The same for a query of any other type. */
+  readonly lookUp?: (name: string, type: string, signal: AbortSignal) => Promise<ResponseParts | undefined>;
 }
+
+export type ResponseParts = Partial<Pick<Message, "rcode" | "answers" | "additional">>;
 
 const formatError = 1;
 const refused = 5;
-/** The offset of the first label's text in a query: after the header and the label's length. */
-const firstLabelAt = 13;
+const headerOctets = 12;
 
-/** Answers SOA queries and transfers for zones that exist only for requests with the peer key. For `Authority.onSignedQuery`. */
+/** Answers queries and transfers for zones that exist only for requests with the peer key. For `Authority.onSignedQuery`. */
 export function servePrivateZones(
   clock: Clock,
-  { labelPrefix, beforeTransfer, zone, soaSections }: PrivateZones,
+  { labelPrefix, beforeTransfer, zone, soaSections, lookUp }: PrivateZones,
 ): RequestInterceptor {
   // The interceptor has checked the key.
   const transfers = new TransferServer({ clock, zones: { zone }, policy: { allows: () => true } });
@@ -46,12 +49,13 @@ export function servePrivateZones(
       });
     }
     const { id, questions, edns } = query;
-    const { name = ".", type } = questions[0] ?? {};
+    const { name = ".", type = "" } = questions[0] ?? {};
     if (type === "AXFR" || type === "IXFR") {
       await beforeTransfer?.(foldNameText(name));
       return yield* transfers.answer(request);
     }
-    const sections = type === "SOA" ? soaSections(foldNameText(name)) : undefined;
+    const folded = foldNameText(name);
+    const sections = type === "SOA" ? soaSections(folded) : await lookUp?.(folded, type, request.signal);
     yield composeMessage({
       id,
       response: true,
@@ -62,9 +66,16 @@ export function servePrivateZones(
   }
 
   return (request) => {
-    // Every signed query passes through here, so avoid parsing it.
-    const prefix = request.message.subarray(firstLabelAt, firstLabelAt + labelPrefix.length);
-    const isOwn = request.key === peerKeyName && String.fromCharCode(...prefix).toLowerCase() === labelPrefix;
+    const isOwn = request.key === peerKeyName && hasLabelWithPrefix(request.message, labelPrefix);
     return isOwn ? answer(request) : undefined;
   };
+}
+
+/** Searches the name in a query's question. Every signed query passes through here, so the message is not parsed. */
+function hasLabelWithPrefix(query: Uint8Array, prefix: string): boolean {
+  for (let at = headerOctets; (query[at] ?? 0) > 0; at += query[at]! + 1) {
+    const start = query.subarray(at + 1, at + 1 + prefix.length);
+    if (String.fromCharCode(...start).toLowerCase() === prefix) return true;
+  }
+  return false;
 }

@@ -1,6 +1,6 @@
 import type { DnsQueryOptions, Verdict } from "@meridian/dns";
 import { maxStalls, stallMs } from "./liveness.ts";
-import { isInGrace, isServing, type MonitorState } from "./peer-monitor-state.ts";
+import { forwarderOf, isInGrace, isServing, type MonitorState } from "./peer-monitor-state.ts";
 import { serialIn } from "./soa-response.ts";
 
 /** How often a query has been repeated for each cause that has a limit. */
@@ -48,9 +48,10 @@ export function afterAttempt(state: MonitorState, attempt: QueryAttempt, repeats
   return wasInGrace || mayBeLost(state, attempt) ? afterLoss(repeats) : { do: "return" };
 }
 
-/** Repeats count towards the limit only once the peer is back. */
-export function afterWait(state: MonitorState, repeats: Repeats): RepeatDecision {
-  return isServing(state) ? afterLoss(repeats) : { do: "repeat", repeats };
+/** Repeats count towards the limit only once the peer is back, or a relay reaches it and forwards them. */
+export function afterWait(state: MonitorState, atMs: number, repeats: Repeats): RepeatDecision {
+  const isForwarded = (forwarderOf(state)?.reachesUntilMs ?? -Infinity) > atMs;
+  return isServing(state) || isForwarded ? afterLoss(repeats) : { do: "repeat", repeats };
 }
 
 function afterLoss({ losses, stalls }: Repeats): RepeatDecision {

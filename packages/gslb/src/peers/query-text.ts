@@ -18,7 +18,8 @@ export async function queryText(
   if (query.name.length > nameLengthMax) return [];
   const servers = [...new Set([...session.notifyServers, ...session.servers])];
   if (servers.length === 0) return undefined;
-  const verdict = await dnsClient.query({ ...query, type: "TXT", servers, key: session.sharedKey });
+  const client = session.forwardingClient ?? dnsClient;
+  const verdict = await client.query({ ...query, type: "TXT", servers, key: session.sharedKey });
   if (verdict.state !== "answered") return undefined;
   return verdict.records.flatMap(({ type, data }) => (type === "TXT" ? [data] : []));
 }

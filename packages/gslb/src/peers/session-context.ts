@@ -21,7 +21,7 @@ export interface SessionContext {
   readonly dispatch: (input: PeerSessionInput) => void;
   /** `undefined` if heartbeats are disabled. */
   readonly heartbeat: () => HeartbeatReport | undefined;
-  /** Whether the heartbeat has given up on the peer, even if a grace period still postpones the verdict. */
+  /** Whether the heartbeat has given up on the peer, even if a grace period still postpones the verdict, and no relay forwards queries. */
   readonly isUnresponsive: () => boolean;
   /** Resolves `PeerSession.synced`. */
   readonly onSynced: () => void;

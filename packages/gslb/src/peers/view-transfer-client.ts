@@ -13,7 +13,7 @@ import { localTargetsZone } from "../names/zone-names.ts";
 import type { PeerAuthentication } from "../state/cluster-state.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { stalledTransferText } from "../text/stored-messages.ts";
+import { noRelayedTransferText, stalledTransferText } from "../text/stored-messages.ts";
 import { hedgedTransfer, type TransferAttempt } from "./hedged-transfer.ts";
 import type { Reception, ViewMemory } from "./peer-memory.ts";
 import { isSameServer } from "./peer-session-state.ts";
@@ -40,6 +40,8 @@ export interface ViewTransferOptions extends PeerTimeouts {
   readonly clock: Clock;
   /** Opens the view's account with a `PeerMemory`. Without it, the view may have any size. */
   readonly openMemory?: ((view: () => TransferredView) => ViewMemory) | undefined;
+  /** Whether the direct link is down while a relay forwards the SOA queries. A transfer would then only time out. */
+  readonly isForwarded?: () => boolean;
   /** Owns the transfers that are retried in the background. */
   readonly tasks: Pick<TaskScope, "start">;
   /** Called with the reason when transfers start to fail, and with `undefined` when they work again. */
@@ -100,8 +102,8 @@ export class ViewTransfer {
   #stuck: { readonly serial: number; readonly sinceMs: number } | undefined;
   #failure: string | undefined;
   #oversized: Oversized | undefined;
-  /** Only delays relayed transfers. */
-  #relayedOversized: Oversized | undefined;
+  /** The same for relayed transfers. */
+  #relayedOversized: (Oversized & { readonly result: TransferResult }) | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
   /** The result of the last SOA query, if it was a signed serial. */
@@ -269,10 +271,10 @@ export class ViewTransfer {
   async syncRelayed({ serial, ...source }: RelayedSource, signal: AbortSignal): Promise<TransferResult> {
     const request = this.#requestFor(serial);
     if (request === undefined) return { change: undefined, isBehind: false };
-    if (!this.#isDue(this.#relayedOversized, serial)) return { failure: undefined };
+    if (!this.#isDue(this.#relayedOversized ?? this.#oversized, serial)) return { failure: undefined };
     const result = await this.#transferFrom({ ...source, ...request }, signal);
     this.#relayedOversized =
-      "isTooLarge" in result ? this.#attempted(this.#relayedOversized, serial) : undefined;
+      "isTooLarge" in result ? { ...this.#attempted(this.#relayedOversized, serial), result } : undefined;
     return result;
   }
 
@@ -352,6 +354,8 @@ export class ViewTransfer {
     { origin, server, fromSerial, hedgeMs, keepAlive, isDryRun = false }: TransferSource,
     signal: AbortSignal,
   ): Promise<TransferResult> {
+    if (origin === this.#name && this.#options.isForwarded?.() === true)
+      return this.#relayedOversized?.result ?? { failure: noRelayedTransferText };
     const primaries = [{ ...server, key: this.#key }];
     for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
       const { view } = this;

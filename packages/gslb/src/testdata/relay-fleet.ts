@@ -12,8 +12,8 @@ import { deadlineMs, fleetKey, PeerReplica, periodMs, zoneName } from "./peer-ha
 export const appHost: string = `app.${zoneName}`;
 
 export interface MemberOptions {
-  /** `released` shares the key but does not relay. */
-  readonly kind?: "current" | "released" | "keyless" | "k8gb";
+  /** `released` shares the key but does not relay. `0.2.0` relays zones, but does not offer to forward queries. */
+  readonly kind?: "current" | "0.2.0" | "released" | "keyless" | "k8gb";
   readonly heartbeatMs?: number;
   readonly memory?: PeerMemory;
 }
@@ -60,12 +60,14 @@ export class RelayFleet {
 
   /** @param beforeStart runs when the node exists, but has sent nothing yet */
   async start(tag: string, options: MemberOptions = {}, beforeStart?: () => void): Promise<void> {
-    const { kind = "current", heartbeatMs = kind === "current" ? 500 : 0 } = options;
+    const { kind = "current" } = options;
+    const isRelay = kind === "current" || kind === "0.2.0";
+    const { heartbeatMs = isRelay ? 500 : 0 } = options;
     const address = this.#addressOf(tag);
     const node = this.simulation.node({ name: tag, addresses: [address] });
     beforeStart?.();
     const { runtime } = node;
-    const key = kind === "current" || kind === "released" ? fleetKey() : undefined;
+    const key = isRelay || kind === "released" ? fleetKey() : undefined;
     const replica = new PeerReplica(node, { key, hasView: kind !== "k8gb" });
     replica.publish(new Map([[appHost, [`192.0.2.${this.#tags.indexOf(tag) + 1}`]]]));
     await this.simulation.complete(replica.serve(address));
@@ -96,7 +98,8 @@ export class RelayFleet {
     replica.authority.onSignedQuery = (request) => {
       const answer = relay.intercept(request);
       if (answer !== undefined) relayQueries.count += 1;
-      return kind === "current" ? answer : undefined;
+      if (answer === undefined || !isRelay) return undefined;
+      return kind === "0.2.0" ? withoutForwarding(answer) : answer;
     };
     peers.setKeys(key === undefined ? [] : [key]);
     peers.addZone({ loadBalancedZone: zoneName, parentZone: "example.com" });
@@ -158,4 +161,9 @@ export class RelayFleet {
   #addressOf(tag: string): string {
     return `10.0.0.${this.#tags.indexOf(tag) + 1}`;
   }
+}
+
+async function* withoutForwarding(responses: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for await (const response of responses)
+    yield Buffer.from(Buffer.from(response).toString("latin1").replace("forwards=1", "forwards=0"), "latin1");
 }

@@ -94,3 +94,6 @@ export function isCacheOmission(message: string): boolean {
 export function rejectedBy(message: string): string {
   return isMapTruncation(message) ? "the operator" : "the API server";
 }
+
+/** In the reason for failing transfers, if the peer is queried through a relay. */
+export const noRelayedTransferText = "the link is down, and no relay can transfer the zone";

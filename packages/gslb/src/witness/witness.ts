@@ -81,7 +81,8 @@ export async function startWitness(
     requiresAuthentication: true,
     memory,
     oversizedAdvice: {
-      effect: "the cluster is not relayed",
+      effect:
+        "if a link to the cluster is cut, its peers query each host through this witness, and do not discover its new hosts",
       remedy: "raise the witness's memory limit, or remove hosts or records from the cluster",
     },
     // No host is tracked, so there is nothing to persist.

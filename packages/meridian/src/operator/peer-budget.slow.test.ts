@@ -275,6 +275,24 @@ test("a peer counts as polled as soon as its zone is too large", async () => {
   assert.equal(fleet.clusters.get("eu")!.operator.readings.peers[0]!.mode, "questions");
 });
 
+test("an oversized peer's drain arrives through a relay, and the condition names both problems", async () => {
+  const { fleet, setHosts } = await open({ za: "keyed" }, { MERIDIAN_BUDGET_PEER_MIB: "1" });
+  await setHosts("us", "app", 300);
+  const whileCut = await fleet.answersDuring("app", async () => {
+    fleet.simulation.partition("eu", "us");
+    await fleet.pass(40_000);
+  });
+  assert.deepEqual(whileCut, ["eu+us+za"]);
+  await fleet.drain("us", { cluster: "us" });
+  await fleet.pass(5_000);
+  assert.deepEqual(fleet.answers("app"), ["eu+za"]);
+  const { items } = await fleet.complete(fleet.clusters.get("eu")!.client.list(zoneDelegationType));
+  assert.match(
+    JSON.stringify(items),
+    /"us is reachable only through za; check the direct .*; the zone of us .* is too large to transfer/,
+  );
+});
+
 test("explain names a peer whose zone is too large to transfer", async () => {
   const { fleet, setHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
   await setHosts("us", "app", 600);

@@ -96,23 +96,18 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
 }
 
 function peersReachable(facts: ZoneFacts): ConditionOutcome {
-  const { unknown, failedTransfers = [], oversized = [], relayed = [], peerCount } = facts;
+  const { unknown, relayed = [], peerCount } = facts;
   const unreachable = facts.unreachable.filter((tag) => !relayed.some(({ geoTag }) => geoTag === tag));
   const type = "PeersReachable";
   if (unknown.length + unreachable.length === 0) {
+    const transfers = transferProblem(facts);
     if (relayed.length > 0) {
       const routes = relayed.map(({ geoTag, via }) => `${geoTag} is reachable only through ${via}`);
-      const message = `${routes.join("; ")}; answers are not affected; check the direct network path to the peer's DNS server`;
-      return { type, status: "False", reason: "PeerRelayed", message };
+      const remedy = "check the direct network path to the peer's DNS server";
+      const details = transfers ? [remedy, transfers.message] : ["answers are not affected", remedy];
+      return { type, status: "False", reason: "PeerRelayed", message: [...routes, ...details].join("; ") };
     }
-    if (oversized.length > 0) {
-      const message = `the zone of ${oversized.join(", ")} is too large to transfer; ${oversizedPeerEffect}; ${oversizedPeerRemedy(...oversized)}`;
-      return { type, status: "False", reason: "PeerTooLarge", message };
-    }
-    if (failedTransfers.length > 0) {
-      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but new hosts without a Gslb in this cluster are not discovered; ${transferRemedy(...failedTransfers)}`;
-      return { type, status: "False", reason: "TransferFailed", message };
-    }
+    if (transfers !== undefined) return { type, status: "False", ...transfers };
     const [reason, message] =
       peerCount === 0 ? ["NoPeers", "this zone has no peers"] : ["PeersReachable", "all peers are reachable"];
     return { type, status: "True", reason, message };
@@ -128,6 +123,19 @@ function peersReachable(facts: ZoneFacts): ConditionOutcome {
     );
   const reason = unknown.length > 0 ? "ServersUnknown" : "PeerUnreachable";
   return { type, status: "False", reason, message: parts.join("; ") };
+}
+
+function transferProblem({
+  oversized = [],
+  failedTransfers = [],
+}: ZoneFacts): { readonly reason: "PeerTooLarge" | "TransferFailed"; readonly message: string } | undefined {
+  if (oversized.length > 0) {
+    const message = `the zone of ${oversized.join(", ")} is too large to transfer; ${oversizedPeerEffect}; ${oversizedPeerRemedy(...oversized)}`;
+    return { reason: "PeerTooLarge", message };
+  }
+  if (failedTransfers.length === 0) return undefined;
+  const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but new hosts without a Gslb in this cluster are not discovered; ${transferRemedy(...failedTransfers)}`;
+  return { reason: "TransferFailed", message };
 }
 
 function manualDelegation({

@@ -1,8 +1,9 @@
-import { isNewerSerial, type DnsClient } from "@meridian/dns";
+import { isNewerSerial, type DnsClient, type TsigKey } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import type { ViewChange } from "../transferred-view.ts";
 import type { ViewTransfer } from "../view-transfer-client.ts";
+import type { Forwarder } from "./forwarded-query.ts";
 import { relayOrigin, reportIn, type RelayReport } from "./relay-protocol.ts";
 
 /** A witness, or another peer of the zone that answers directly and shares the key. */
@@ -19,8 +20,10 @@ export interface RelayedContact {
   readonly via: string;
   /** How long from now the peer counts as alive without further evidence. */
   readonly validForMs: number;
-  /** Whether the transferred view has the reported serial. If not, a transfer is under way. */
+  /** Whether the transferred view has the reported serial. If not, a transfer is under way or has failed. */
   readonly isViewCurrent: boolean;
+  /** Present while the view cannot be transferred, and the peer is queried per host through a relay instead. */
+  readonly forwarder?: Forwarder | undefined;
   /** The serial and the relay, for status messages. */
   readonly source: string;
 }
@@ -62,6 +65,7 @@ interface Silence {
   readonly sinceMs: number;
   /** The relay in use, and when it last gave a fresh report. */
   current?: { readonly geoTag: string; readonly atMs: number } | undefined;
+  forwarder?: Forwarder | undefined;
   /** Until when the reports so far show that the peer is alive. */
   validUntilMs: number;
   /** When a relay first reported a serial that has not been transferred. */
@@ -78,6 +82,7 @@ interface Silence {
 interface ReceivedReport extends RelayReport {
   readonly relay: Relay;
   readonly server: Endpoint;
+  readonly key: TsigKey;
   readonly sentAtMs: number;
 }
 
@@ -86,6 +91,8 @@ interface ReceivedReport extends RelayReport {
  *
  * A round queries only the relay in use if that gave a fresh report in the last heartbeat interval, and otherwise `fanOut`
  * relays in rotation. Rounds overlap, so a dead relay costs one interval and not a timeout.
+ *
+ * A relay whose transfer has failed forwards queries instead. The rounds still look for one that can transfer the view.
  */
 export class RelayClient {
   readonly #options: RelayClientOptions;
@@ -192,7 +199,7 @@ export class RelayClient {
       silence.current =
         isFresh && !silence.failed.has(geoTag) ? { geoTag, atMs: clock.monotonicMs() } : undefined;
     if (report !== undefined)
-      await this.#accept({ ...report, relay, server: verdict.server, sentAtMs }, silence);
+      await this.#accept({ ...report, relay, server: verdict.server, key, sentAtMs }, silence);
     if (!isRecent) return "cannot help";
   }
 
@@ -217,6 +224,7 @@ export class RelayClient {
       const reason = ("failure" in result ? result.failure : undefined) ?? earlier;
       silence.lastFailure = { via: relay.geoTag, reason, untilMs: this.#validUntilMs(report, silence) };
       if (relay.geoTag === silence.current?.geoTag) silence.current = undefined;
+      if (report.forwards && !silence.tasks.signal.aborted) this.#reportContact(report, silence);
     } else if (result.change !== undefined) {
       silence.laggingSinceMs = silence.lastFailure = undefined;
       onViewChange(result.change, sourceOf(report));
@@ -241,13 +249,30 @@ export class RelayClient {
     const { clock, deadlineMs, transfer, onContact } = this.#options;
     const nowMs = clock.monotonicMs();
     const { serial } = transfer.view;
-    const isViewCurrent = serial !== undefined && !isNewerSerial(report.serial, serial);
+    // A lagging relay must not bring back a view that is older than the forwarded answers.
+    const reported = [report.serial, silence.forwarder?.serial ?? report.serial];
+    const isViewCurrent = serial !== undefined && !reported.some((each) => isNewerSerial(each, serial));
+    const isForwarding = !isViewCurrent && report.forwards && silence.failed.has(report.relay.geoTag);
+    if (isViewCurrent) silence.forwarder = undefined;
+    else if (isForwarding) silence.forwarder = this.#nextForwarder(report, silence.forwarder);
     silence.laggingSinceMs = isViewCurrent ? undefined : (silence.laggingSinceMs ?? nowMs);
-    if (nowMs - (silence.laggingSinceMs ?? nowMs) > maxLagTimeouts * deadlineMs) return;
+    if (!isForwarding && nowMs - (silence.laggingSinceMs ?? nowMs) > maxLagTimeouts * deadlineMs) return;
     silence.validUntilMs = Math.max(silence.validUntilMs, this.#validUntilMs(report, silence));
     const validForMs = silence.validUntilMs - nowMs;
-    const via = silence.current?.geoTag ?? report.relay.geoTag;
-    if (validForMs > 0) onContact({ via, validForMs, isViewCurrent, source: sourceOf(report) });
+    const { current, forwarder } = silence;
+    const via = current?.geoTag ?? report.relay.geoTag;
+    if (validForMs > 0) onContact({ via, validForMs, isViewCurrent, forwarder, source: sourceOf(report) });
+  }
+
+  /** Keeps the forwarder in use until it no longer reaches the peer, and another does. */
+  #nextForwarder(report: ReceivedReport, inUse: Forwarder | undefined): Forwarder {
+    const { clock, heartbeatMs } = this.#options;
+    const { relay, server, key, serial, sentAtMs, ageMs, restartMs } = report;
+    const reachesUntilMs = restartMs > 0 ? -Infinity : sentAtMs - ageMs + freshIntervals * heartbeatMs;
+    const nowMs = clock.monotonicMs();
+    const isKept = inUse !== undefined && (inUse.reachesUntilMs > nowMs || reachesUntilMs <= nowMs);
+    if (isKept && inUse.geoTag !== relay.geoTag) return inUse;
+    return { geoTag: relay.geoTag, server, origin: this.#origin, key, serial, reachesUntilMs };
   }
 }
 

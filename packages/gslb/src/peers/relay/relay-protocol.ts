@@ -7,7 +7,7 @@ import type { ViewTransferContent } from "../transferred-view.ts";
 
 /** What a relay knows from its own, direct contact with a peer. */
 export interface RelayReport {
-  /** The serial of the relay's copy of the peer's view. It is the peer's own serial. */
+  /** The peer's own serial, from the relay's last transfer or signed SOA query. */
   readonly serial: number;
   /** The time since the peer last answered the relay. */
   readonly ageMs: number;
@@ -15,6 +15,8 @@ export interface RelayReport {
   readonly timeoutMs: number;
   /** What remains of the peer's announced restart window, or 0. */
   readonly restartMs: number;
+  /** Set if the relay forwards queries to the peer, which 0.2.0 does not. */
+  readonly forwards?: true;
 }
 
 export const relayLabelPrefix = "_via-";
@@ -55,7 +57,7 @@ export function reportSections(origin: string, report: RelayReport): Pick<Messag
   const text = `"age=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
   return {
     answers: [{ ...owner, type: "SOA", data: `. . ${report.serial} 0 0 0 0` }],
-    additional: [{ ...owner, type: "TXT", data: text }],
+    additional: [{ ...owner, type: "TXT", data: report.forwards ? `${text} "forwards=1"` : text }],
   };
 }
 
@@ -74,7 +76,8 @@ export function reportIn(verdict: Verdict, origin: string): RelayReport | undefi
     timeoutMs: valueOf("timeout"),
     restartMs: valueOf("restart"),
   };
-  return Object.values(report).some(Number.isNaN) ? undefined : report;
+  if (Object.values(report).some(Number.isNaN)) return undefined;
+  return valueOf("forwards") === 1 ? { ...report, forwards: true } : report;
 }
 
 function wholeNumber(text = ""): number {

@@ -1,8 +1,9 @@
-import type { RequestInterceptor } from "@meridian/dns";
+import type { DnsQueryOptions, RequestInterceptor, Verdict } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import { servePrivateZones } from "../private-zones.ts";
+import { servePrivateZones, type ResponseParts } from "../private-zones.ts";
 import { RecordSlices } from "../record-slices.ts";
 import type { TransferredView } from "../transferred-view.ts";
+import { parseForwardedName } from "./forwarded-query.ts";
 import { relayLabelPrefix, relayOrigin, reportSections, type RelayReport } from "./relay-protocol.ts";
 import { RelayedZone } from "./relayed-zone.ts";
 
@@ -11,8 +12,9 @@ export interface RelayedSession {
   readonly zone: string;
   readonly geoTag: string;
   readonly transferredView: TransferredView;
-  /** `undefined` unless the view is kept current by direct contact. A relayed view is never relayed again. */
+  /** `undefined` unless the peer is in direct contact. A relayed view is never relayed again. */
   readonly relayReport: RelayReport | undefined;
+  forward(question: Pick<DnsQueryOptions, "name" | "type" | "signal">): Promise<Verdict>;
   reserveRelayed(evict: () => boolean): boolean;
   releaseRelayed(): void;
 }
@@ -39,10 +41,13 @@ const unusedMs = 300_000;
 const idleMs = 5_000;
 /** A large update gets longer slices after this time, because a cluster is waiting for it. */
 const updateDueMs = 250;
+/** Half of the signed UDP requests that a DNS server has in progress, so that a dead peer cannot crowd out the reports. */
+const forwardedMax = 128;
+const rcodes = { noError: 0, servFail: 2, nxDomain: 3 };
 
 /**
- * Answers clusters that cannot reach a peer themselves: an SOA query reports this cluster's contact with that peer, and
- * a zone transfer returns its view. Both require the peer key. Nothing is allocated until the first transfer.
+ * Answers clusters that cannot reach a peer themselves: an SOA query reports this cluster's contact with that peer,
+ * a zone transfer returns its view, and other queries are forwarded to it. All require the peer key. Nothing is allocated until the first transfer.
  */
 export class RelayServer implements Disposable {
   /** For `Authority.onSignedQuery`. */
@@ -50,19 +55,21 @@ export class RelayServer implements Disposable {
   readonly #options: RelayServerOptions;
   /** The least recently transferred zone is first. */
   readonly #zones = new Map<string, HeldZone>();
+  #forwarded = 0;
 
   constructor(options: RelayServerOptions) {
     this.#options = options;
     this.intercept = servePrivateZones(options.clock, {
       labelPrefix: relayLabelPrefix,
       beforeTransfer: (origin) => this.#update(origin),
-      zone: (origin) => this.#session(origin)?.relayReport && this.#zones.get(origin)?.zone.current,
+      zone: (origin) => this.#sessionWithView(origin) && this.#zones.get(origin)?.zone.current,
+      lookUp: (name, type, signal) => this.#forward(name, type, signal),
       soaSections: (origin) => {
         const report = this.#session(origin)?.relayReport;
         // A zone that is in use but unchanged gets only these queries.
         const held = this.#zones.get(origin);
         if (held !== undefined) held.idleAtMs = Math.max(held.idleAtMs, options.clock.monotonicMs() + idleMs);
-        return report && reportSections(origin, report);
+        return report && reportSections(origin, { ...report, forwards: true });
       },
     });
   }
@@ -82,10 +89,34 @@ export class RelayServer implements Disposable {
     return sessions.find(({ geoTag, zone }) => relayOrigin(geoTag, zone) === origin);
   }
 
+  /** A peer whose transfers fail is still reported, but its view is outdated. */
+  #sessionWithView(origin: string): RelayedSession | undefined {
+    const session = this.#session(origin);
+    return session && currentSerial(session) !== undefined ? session : undefined;
+  }
+
+  async #forward(name: string, type: string, signal: AbortSignal): Promise<ResponseParts | undefined> {
+    const target = parseForwardedName(name, type);
+    if (target === undefined || this.#forwarded >= forwardedMax) return undefined;
+    const [session] = target.origins.flatMap((origin) => this.#session(origin) ?? []);
+    if (session?.relayReport === undefined) return undefined;
+    this.#forwarded += 1;
+    const verdict = await session
+      .forward({ name: target.name, type, signal })
+      .finally(() => (this.#forwarded -= 1));
+    if (verdict.state !== "answered" || verdict.outcome === "referral") return { rcode: rcodes.servFail };
+    return {
+      rcode: verdict.outcome === "nxdomain" ? rcodes.nxDomain : rcodes.noError,
+      answers: verdict.records.flatMap((record) =>
+        record.type === type ? { ...record, name, class: 1 } : [],
+      ),
+    };
+  }
+
   async #update(origin: string): Promise<void> {
     const { clock } = this.#options;
-    const session = this.#session(origin);
-    if (session?.relayReport === undefined) return;
+    const session = this.#sessionWithView(origin);
+    if (session === undefined) return;
     const known = this.#zones.get(origin);
     known?.drop();
     if (!session.reserveRelayed(() => this.#evict())) return;
@@ -97,8 +128,9 @@ export class RelayServer implements Disposable {
     const zone = known?.zone ?? new RelayedZone(origin, session.zone);
     const cancelDrop = clock.after(unusedMs, drop);
     const update = async (): Promise<void> => {
-      const { transferredView: view, relayReport: report } = session;
-      if (report) await new RecordSlices(clock, updateDueMs).finish(zone.updateInSteps(view, report.serial));
+      const serial = currentSerial(session);
+      if (serial === undefined) return;
+      await new RecordSlices(clock, updateDueMs).finish(zone.updateInSteps(session.transferredView, serial));
     };
     const updated = known?.updated.then(update, update) ?? update();
     const held = { zone, drop, updated, idleAtMs: Infinity };
@@ -113,4 +145,9 @@ export class RelayServer implements Disposable {
     idle?.drop();
     return idle !== undefined;
   }
+}
+
+/** The serial of the transferred view, if it is the reported one. */
+function currentSerial({ transferredView: { serial }, relayReport }: RelayedSession): number | undefined {
+  return serial === relayReport?.serial ? serial : undefined;
 }

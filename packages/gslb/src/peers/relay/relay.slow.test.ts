@@ -281,7 +281,7 @@ test("relays are queried about a peer that drops only heartbeats just while its 
 });
 
 test("a view that cannot be updated through any relay is dropped", async () => {
-  const fleet = await relayed(three);
+  const fleet = await relayed(three, { members: { za: { kind: "0.2.0" } } });
   const { authority } = fleet.at("za").replica;
   const intercept = authority.onSignedQuery!;
   authority.onSignedQuery = (request) =>
@@ -296,7 +296,8 @@ test("a view that cannot be updated through any relay is dropped", async () => {
 });
 
 test("the verdict on a peer whose relayed zone is too large names the relay and the limit", async () => {
-  const fleet = await relayed(three, { members: { eu: { memory: new PeerMemory(2 ** 16) } } });
+  const members = { eu: { memory: new PeerMemory(2 ** 16) }, za: { kind: "0.2.0" } } as const;
+  const fleet = await relayed(three, { members });
   fleet.at("us").replica.publish(new Map(hostNames(500).map((host) => [host, ["192.0.2.9"]])));
   await fleet.advance(12_000);
   assert.match(

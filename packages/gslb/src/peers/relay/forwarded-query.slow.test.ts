@@ -1,0 +1,246 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseMessage } from "@meridian/dns";
+import { hostNames, zoneName } from "../../testdata/peer-harness.ts";
+import { RelayFleet } from "../../testdata/relay-fleet.ts";
+import { PeerMemory } from "../peer-memory.ts";
+
+const three = ["eu", "us", "za"];
+const four = [...three, "cz"];
+const usDown = "unreachable 192.0.2.2";
+const manyHosts = hostNames(500);
+
+/** Makes the zone of us too large for the clusters in `small`, or small enough again. */
+function resize(fleet: RelayFleet, targets: readonly string[] | undefined): void {
+  fleet.at("us").replica.publish(new Map(manyHosts.map((host) => [host, targets])));
+}
+
+const withSmall = (small: readonly string[]) =>
+  Object.fromEntries(small.map((tag) => [tag, { memory: new PeerMemory(2 ** 16) }]));
+
+/** A fleet in which the link between eu and us has been cut for a while, and no relay can give eu the zone of us. */
+async function forwarded(tags = three, small = ["eu"], link = {}): Promise<RelayFleet> {
+  const fleet = await RelayFleet.open(tags, { members: withSmall(small), link });
+  resize(fleet, ["192.0.2.9"]);
+  await fleet.advance(5_000);
+  const changes = fleet.watch("eu", "us");
+  fleet.simulation.partition("eu", "us");
+  await fleet.advance(8_000);
+  assert.deepEqual(changes, []);
+  return fleet;
+}
+
+for (const small of [["eu"], ["za"], ["eu", "za"]])
+  test(`a peer that is too large for ${small.join(" and ")} is followed through a cut link`, async () => {
+    const fleet = await forwarded(three, small);
+    const changes = fleet.watch("eu", "us");
+    for (const targets of [["192.0.2.20"], [], ["192.0.2.21"]]) {
+      await fleet.advance(65_000);
+      fleet.publish("us", targets);
+      await fleet.advance(4_000);
+      assert.equal(fleet.seen("eu", "us"), targets.length === 0 ? "empty" : `fresh ${targets[0]}`);
+      assert.equal(fleet.session("eu", "us").contact.via, "za");
+    }
+    fleet.simulation.heal();
+    await fleet.advance(40_000);
+    const { via, mode } = fleet.session("eu", "us").contact;
+    assert.deepEqual([via, mode], [undefined, small.includes("eu") ? "questions" : "copy"]);
+    assert.deepEqual(changes, ["fresh 192.0.2.20", "empty", "fresh 192.0.2.21"]);
+    assert.equal(fleet.logs.filter((line) => /"eu".*through another cluster/.test(line)).length, 1);
+  });
+
+test("a peer is queried through a relay that TCP does not reach, until transfers work again", async () => {
+  const fleet = await RelayFleet.open(three);
+  const { authority } = fleet.at("za").replica;
+  const intercept = authority.onSignedQuery!;
+  authority.onSignedQuery = (request) =>
+    request.client.transport === "udp" ? intercept(request) : undefined;
+  const changes = fleet.watch("eu", "us");
+  fleet.simulation.partition("eu", "us");
+  fleet.publish("us", ["192.0.2.20"]);
+  await fleet.advance(40_000);
+  assert.equal(fleet.session("eu", "us").contact.mode, "questions");
+  authority.onSignedQuery = intercept;
+  await fleet.advance(2_000);
+  assert.equal(fleet.session("eu", "us").contact.mode, "copy");
+  assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+});
+
+test("a zone that outgrows a limit during the cut is reported with the cluster that must change", async () => {
+  for (const [small, reason] of [
+    ["eu", /MiB/],
+    ["za", /no relay can transfer the zone/],
+  ] as const) {
+    const fleet = await RelayFleet.open(three, { members: withSmall([small]) });
+    const changes = fleet.watch("eu", "us");
+    fleet.simulation.partition("eu", "us");
+    await fleet.advance(5_000);
+    resize(fleet, ["192.0.2.9"]);
+    await fleet.advance(10_000);
+    const session = fleet.session("eu", "us");
+    assert.match(session.transferFailure!, reason);
+    assert.deepEqual([session.isOversized, changes], [small === "eu", []]);
+  }
+});
+
+test("hosts of every shape that are added during the cut get their targets, and never count as failed", async () => {
+  const fleet = await forwarded();
+  const longest = `${`${"a".repeat(50)}.`.repeat(4)}${"b".repeat(18)}.${zoneName}`;
+  for (const host of [`new.${zoneName}`, `*.wild.${zoneName}`, longest]) {
+    fleet.publish("us", ["192.0.2.9"], host);
+    fleet.at("eu").peers.addHost(host, 0);
+    assert.doesNotMatch(fleet.seen("eu", "us", host), /unreachable/);
+    await fleet.advance(500);
+    assert.equal(fleet.seen("eu", "us", host), "fresh 192.0.2.9");
+    assert.equal(fleet.session("eu", "us").declaredHosts.has(host), true);
+  }
+});
+
+test("more queries than a relay forwards at once are delayed, and none fails", async () => {
+  const fleet = await forwarded(four, ["eu", "cz"], { delayMs: { min: 40, max: 60 } });
+  fleet.simulation.partition("cz", "us");
+  await fleet.advance(5_000);
+  const hosts = manyHosts.slice(0, 200);
+  for (const tag of ["eu", "cz"]) for (const host of hosts) fleet.at(tag).peers.addHost(host, 0);
+  const seen = () => new Set(["eu", "cz"].flatMap((tag) => hosts.map((host) => fleet.seen(tag, "us", host))));
+  for (let step = 0; step < 20; step++) {
+    await fleet.advance(250);
+    assert.doesNotMatch([...seen()].join(), /unreachable/);
+  }
+  assert.deepEqual([...seen()], ["fresh 192.0.2.9"]);
+});
+
+test("a cluster that starts during the cut never takes the peer for unreachable", async () => {
+  const fleet = new RelayFleet(three);
+  await fleet.start("us");
+  await fleet.start("za");
+  resize(fleet, ["192.0.2.9"]);
+  await fleet.advance(10_000);
+  await fleet.start("eu", withSmall(["eu"])["eu"], () => fleet.simulation.partition("eu", "us"));
+  const changes = fleet.watch("eu", "us");
+  await fleet.advance(4_000);
+  assert.deepEqual(changes, ["fresh 192.0.2.2"]);
+  await fleet.advance(60_000);
+  assert.deepEqual(changes, ["fresh 192.0.2.2"]);
+});
+
+const losses: Readonly<Record<string, (fleet: RelayFleet) => void>> = {
+  "the peer dies": (fleet) => fleet.at("us").replica.node.pause(),
+  "the relay dies": (fleet) => fleet.at("za").replica.node.pause(),
+  "the relay loses the peer": (fleet) => fleet.simulation.partition("za", "us"),
+  "the relay's lease expires": (fleet) => fleet.at("za").replica.authority.lease!.renew(1),
+};
+for (const [name, lose] of Object.entries(losses))
+  test(`a peer that is queried through a relay is dropped within 3 s if ${name}`, async () => {
+    const fleet = await forwarded(three, ["eu", "za"]);
+    const changes = fleet.watch("eu", "us");
+    lose(fleet);
+    await fleet.advance(3_000);
+    assert.deepEqual(changes, [usDown]);
+    await fleet.advance(35_000);
+    assert.deepEqual([changes, fleet.session("eu", "us").contact.via], [[usDown], undefined]);
+  });
+
+test("a peer that changed while it was down returns through the relay with its new targets", async () => {
+  const fleet = await forwarded(three, ["eu", "za"]);
+  const changes = fleet.watch("eu", "us");
+  fleet.simulation.partition("za", "us");
+  await fleet.advance(20_000);
+  fleet.publish("us", ["192.0.2.20"]);
+  fleet.simulation.heal("za", "us");
+  await fleet.advance(3_000);
+  assert.deepEqual(changes, [usDown, "fresh 192.0.2.20"]);
+});
+
+test("a peer keeps its targets through a restart that it announces to the relay", async () => {
+  const fleet = await forwarded(three, ["eu", "za"]);
+  const changes = fleet.watch("eu", "us");
+  const { replica } = fleet.at("us");
+  replica.announceRestart(30);
+  await fleet.advance(2_000);
+  replica.node.pause();
+  // A new host stands for a poll that falls into the restart.
+  fleet.at("eu").peers.addHost(manyHosts[0]!, 0);
+  await fleet.advance(20_000);
+  assert.doesNotMatch(fleet.seen("eu", "us", manyHosts[0]), /unreachable/);
+  replica.node.resume();
+  await fleet.advance(4_000);
+  assert.deepEqual([changes, fleet.seen("eu", "us", manyHosts[0])], [[], "fresh 192.0.2.9"]);
+});
+
+test("another relay takes over the queries from one that dies or loses the peer", async () => {
+  for (const isDead of [true, false]) {
+    const fleet = await forwarded(four);
+    const changes = fleet.watch("eu", "us");
+    const via = fleet.session("eu", "us").contact.via!;
+    if (isDead) fleet.at(via).replica.node.pause();
+    else fleet.simulation.partition(via, "us");
+    fleet.publish("us", ["192.0.2.20"]);
+    await fleet.advance(10_000);
+    assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+    assert.equal(fleet.session("eu", "us").contact.via, via === "za" ? "cz" : "za");
+  }
+});
+
+test("a relay that can transfer the zone is preferred to one that only forwards", async () => {
+  for (const [small, large] of [
+    ["za", "cz"],
+    ["cz", "za"],
+  ] as const) {
+    const fleet = await forwarded(four, [small]);
+    fleet.publish("us", ["192.0.2.20"]);
+    await fleet.advance(5_000);
+    const { via, mode } = fleet.session("eu", "us").contact;
+    assert.deepEqual([via, mode, fleet.seen("eu", "us")], [large, "copy", "fresh 192.0.2.20"]);
+  }
+});
+
+test("a query is forwarded at most once", async () => {
+  const fleet = await forwarded(four, ["eu", "za"]);
+  fleet.simulation.partition("za", "us");
+  fleet.simulation.partition("eu", "cz");
+  await fleet.advance(10_000);
+  assert.deepEqual([fleet.seen("za", "us"), fleet.seen("eu", "us")], ["fresh 192.0.2.2", usDown]);
+});
+
+test("a host whose forwarded queries are all lost fails, and does not keep its old targets", async () => {
+  const fleet = await forwarded();
+  const { authority } = fleet.at("za").replica;
+  const intercept = authority.onSignedQuery!;
+  authority.onSignedQuery = (request) =>
+    parseMessage(request.message).questions[0]?.type === "A" ? (async function* () {})() : intercept(request);
+  fleet.publish("us", ["192.0.2.20"]);
+  await fleet.advance(20_000);
+  assert.equal(fleet.seen("eu", "us"), usDown);
+});
+
+test("answers from a relay's replica that does not relay are ignored", async () => {
+  const fleet = await forwarded();
+  const { authority } = fleet.at("za").replica;
+  const intercept = authority.onSignedQuery!;
+  const random = fleet.simulation.random("replica");
+  authority.onSignedQuery = (request) =>
+    parseMessage(request.message).questions[0]?.type === "A" && random.float() < 0.5
+      ? undefined
+      : intercept(request);
+  const changes = fleet.watch("eu", "us");
+  for (const last of [20, 21, 22, 23]) {
+    fleet.publish("us", [`192.0.2.${last}`]);
+    await fleet.advance(10_000);
+  }
+  assert.deepEqual(changes, ["fresh 192.0.2.20", "fresh 192.0.2.21", "fresh 192.0.2.22", "fresh 192.0.2.23"]);
+});
+
+test("forwarding causes no failover with 5 % loss, 300 ms round trips and 1 s pauses", async () => {
+  const fleet = await forwarded(three, ["eu"], { delayMs: { min: 140, max: 160 }, loss: 0.05 });
+  const changes = fleet.watch("eu", "us");
+  for (let round = 0; round < 12; round++) {
+    const { node } = fleet.at(three[round % 3]!).replica;
+    fleet.publish("us", [`192.0.2.${100 + round}`], `other.${zoneName}`);
+    node.pause();
+    await fleet.advance(1_000);
+    node.resume();
+    await fleet.advance(5_130);
+  }
+  assert.deepEqual(changes, []);
+});

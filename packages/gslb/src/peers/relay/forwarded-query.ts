@@ -1,0 +1,73 @@
+import type { DnsClient, DnsQueryOptions, TsigKey, Verdict } from "@meridian/dns";
+import type { Endpoint } from "@meridian/runtime";
+import { canonicalName } from "../../names/dns-name.ts";
+import { renamed } from "./relay-protocol.ts";
+
+/** A relay that forwards queries to a peer whose zone cannot be transferred through it. */
+export interface Forwarder {
+  /** The relay's geo tag. */
+  readonly geoTag: string;
+  readonly server: Endpoint;
+  /** See `relayOrigin`. */
+  readonly origin: string;
+  /** The key that the relay has authenticated with. */
+  readonly key: TsigKey;
+  /** The peer's serial in the relay's last report. */
+  readonly serial: number;
+  /** Until when the relay counts as reaching the peer, in monotonic milliseconds. A restarting peer is not reached. */
+  readonly reachesUntilMs: number;
+}
+
+const relayLabel = /(?<=^|\.)_via-[\da-f]{8}/;
+
+/**
+ * The name to query a relay for. The first label of the relayed zone replaces `_localtargets`, or the prefix `localtargets-`.
+ * All three have 13 characters, so every name fits.
+ */
+export function forwardedName(name: string, origin: string): string {
+  const label = origin.slice(0, origin.indexOf("."));
+  const isInView = canonicalName(name).endsWith(`_localtargets${origin.slice(label.length)}`);
+  return isInView ? renamed(name, origin) : `${label}${canonicalName(name).slice(label.length)}`;
+}
+
+/**
+ * The inverse of `forwardedName`.
+ *
+ * @returns the name to query the peer for, and the possible origins of the relayed zone, longest first
+ */
+export function parseForwardedName(
+  forwarded: string,
+  type: string,
+): { readonly name: string; readonly origins: readonly string[] } | undefined {
+  const match = relayLabel.exec(forwarded);
+  if (match === null) return undefined;
+  const [label] = match;
+  const rest = forwarded.slice(match.index + label.length);
+  if (type === "TXT")
+    return { name: `${forwarded.slice(0, match.index)}_localtargets${rest}`, origins: [label + rest] };
+  if (match.index > 0 || (type !== "A" && type !== "AAAA")) return undefined;
+  const labels = rest.split(".").slice(1);
+  const origins = labels.map((_, index) => [label, ...labels.slice(index)].join("."));
+  return { name: `localtargets-${rest}`, origins };
+}
+
+/**
+ * Sends a query for the peer through a relay. The relay answers the SOA query itself, with its report.
+ *
+ * @returns the verdict as if the peer had given it, or `declined` if the relay has not forwarded the query
+ */
+export async function queryThrough(
+  { geoTag, server, origin, key }: Forwarder,
+  question: DnsQueryOptions,
+  dnsClient: Pick<DnsClient, "query">,
+): Promise<Verdict | "declined"> {
+  const name = forwardedName(question.name, origin);
+  const verdict = await dnsClient.query({ ...question, name, servers: [server], key });
+  if (verdict.state === "refused" && verdict.rcode === "REFUSED") return "declined";
+  if (verdict.state !== "answered")
+    return { state: "unreachable", reason: `the query through ${geoTag} failed` };
+  // A replica of the relay that runs 0.1.0 has looked the name up in its own zone.
+  if (verdict.authoritative) return "declined";
+  // With the relay's address, the session would transfer the relay's own zone as the peer's.
+  return { ...verdict, server: question.servers[0]! };
+}
