@@ -12,7 +12,7 @@ import type { Clock } from "@meridian/runtime";
 import { peerKeyName } from "../keys/peer-key.ts";
 
 export interface PrivateZones {
-  /** What the first label of each zone's origin starts with, in lower case. */
+  /** What the first label of each zone's origin starts with: an underscore, and then lowercase text. */
   readonly labelPrefix: string;
   /** Brings a zone up to date. The transfer waits for it. */
   readonly beforeTransfer?: (origin: string) => Promise<void>;
@@ -74,6 +74,7 @@ export function servePrivateZones(
 /** Searches the name in a query's question. Every signed query passes through here, so the message is not parsed. */
 function hasLabelWithPrefix(query: Uint8Array, prefix: string): boolean {
   for (let at = headerOctets; (query[at] ?? 0) > 0; at += query[at]! + 1) {
+    if (query[at + 1] !== prefix.charCodeAt(0)) continue;
     const start = query.subarray(at + 1, at + 1 + prefix.length);
     if (String.fromCharCode(...start).toLowerCase() === prefix) return true;
   }
