@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { ClosingStack, formatEndpoint, serveMetrics, type Runtime } from "@meridian/runtime";
-import { mmsgAvailability } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import {
   AnswerSigner,
@@ -28,7 +27,7 @@ import type { UdpWorkers } from "../workers/index.ts";
 import type { DnsSettings } from "./config/dns-settings.ts";
 import { GeoWatcher } from "./geo-watcher.ts";
 import { expandWildcards } from "./node/listen-endpoint.ts";
-import { openDatapath } from "./node/open-datapath.ts";
+import { mainThreadReason, openDatapath } from "./node/open-datapath.ts";
 import { processMemory } from "./node/process-memory.ts";
 import { watchedFile } from "./node/watched-file.ts";
 import { QueryLogFile } from "./query-log-file.ts";
@@ -120,7 +119,7 @@ export class DnsService implements AsyncDisposable {
     const service = new DnsService(runtime, settings);
     try {
       const limits = await service.#openZones(undefined);
-      const startsWorkers = settings.datapath !== "dgram" && mmsgAvailability().available;
+      const startsWorkers = mainThreadReason(settings.datapath) === undefined;
       const { zones } = await service.#prepare(settings, { startsWorkers });
       const problems: string[] = [];
       const torn = await service.#zones.checkJournals(zones, problems);

@@ -28,22 +28,24 @@ export function openDatapath(
   { datapath, workers, ...options }: DatapathOptions,
 ): UdpWorkers | undefined {
   const { log } = runtime;
-  if (datapath === "dgram") {
-    log.info("serving UDP on the main thread", { datapath: "dgram", reason: "configured" });
-    return undefined;
-  }
-  const availability = mmsgAvailability();
-  if (availability.available) return new UdpWorkers(runtime, { ...options, authority, threads: workers });
-  const { reason } = availability;
+  const reason = mainThreadReason(datapath);
+  if (reason === undefined) return new UdpWorkers(runtime, { ...options, authority, threads: workers });
   if (datapath === "mmsg") {
     throw new DnsServiceError(
       "StartFailed",
       `--datapath mmsg is not available: ${reason}; omit the option, or use --datapath dgram`,
     );
   }
-  log.warn("mmsg is not available; serving UDP on the main thread, which is several times slower", {
-    datapath: "dgram",
-    reason,
-  });
+  const fields = { datapath: "dgram", reason };
+  if (datapath === "dgram") log.info("serving UDP on the main thread", fields);
+  else
+    log.warn("mmsg is not available; serving UDP on the main thread, which is several times slower", fields);
   return undefined;
+}
+
+/** Why `openDatapath` starts no worker threads, or `undefined` if it does. */
+export function mainThreadReason(datapath: Datapath): string | undefined {
+  if (datapath === "dgram") return "configured";
+  const availability = mmsgAvailability();
+  return availability.available ? undefined : availability.reason;
 }
