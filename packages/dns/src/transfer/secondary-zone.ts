@@ -104,7 +104,7 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #runtime: Runtime;
   #options: SecondaryZoneOptions;
   readonly #log: Logger;
-  #copy: ZoneSaver | undefined;
+  readonly #saver: ZoneSaver;
   readonly #memory: ZoneMemory | undefined;
   readonly #compactor: ZoneCompactor;
   readonly #oversized = new Map<Primary, Oversized>();
@@ -122,8 +122,6 @@ export class SecondaryZone implements AsyncDisposable {
   #checks = 0;
   #transfers = 0;
   #failures = 0;
-  /** Wall-clock time of the last successful refresh. */
-  #checkedAtMs = 0;
   #dueMs: number;
   #wake: (() => void) | undefined;
   #cancelExpire: (() => void) | undefined;
@@ -138,7 +136,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.zone = emptyZone(origin, placeholderSoa, options.hashSeed);
     this.#compactor = new ZoneCompactor(this.zone);
     this.#memory = options.memory?.open(() => this.zone.tree.usedOctets);
-    this.#copy = this.#openCopy();
+    this.#saver = new ZoneSaver(runtime, { zone: this.zone, log: this.#log, memory: this.#memory });
   }
 
   /**
@@ -212,7 +210,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#wake?.();
     await this.#running;
     this.#cancelExpire?.();
-    await this.#copy?.store(this.zone, this.#checkedAtMs);
+    await this.#saver.store();
     this.#memory?.[Symbol.dispose]();
   }
 
@@ -227,7 +225,10 @@ export class SecondaryZone implements AsyncDisposable {
       this.#problem = undefined;
       for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
       this.#dueMs = this.#runtime.clock.monotonicMs();
-      while (this.#options.copyFolder !== this.#copy?.folder) await this.#changeFolder();
+      while (this.#options.copyFolder !== this.#saver.folder) {
+        if (this.#at === "empty") await this.#loadCopy();
+        else await this.#saver.moveTo(this.#options.copyFolder, { isCurrent: this.#at === "current" });
+      }
     }
   }
 
@@ -252,7 +253,7 @@ export class SecondaryZone implements AsyncDisposable {
         this.#log.error("unexpected error while refreshing a secondary zone", { error });
         this.#fail(String(error));
       }
-      await this.#copy?.storeIfDue(this.zone, this.#checkedAtMs);
+      await this.#saver.storeIfDue();
     }
   }
 
@@ -271,8 +272,7 @@ export class SecondaryZone implements AsyncDisposable {
         (this.#notifyHandledMs.get(primary) ?? -Infinity) + notifyIntervalMs;
       const notifiers = [...this.#notified].filter((primary) => notBefore(primary) <= now);
       if (signal.aborted || notifiers.length > 0 || this.#dueMs <= now) return notifiers;
-      const copyDueMs = this.#copy?.dueMs ?? Infinity;
-      const waitUntil = Math.min(this.#dueMs, copyDueMs, ...[...this.#notified].map(notBefore));
+      const waitUntil = Math.min(this.#dueMs, this.#saver.dueMs, ...[...this.#notified].map(notBefore));
       await new Promise<void>((resolve) => {
         const cancel = clock.after(waitUntil - now, resolve);
         this.#wake = () => {
@@ -281,7 +281,7 @@ export class SecondaryZone implements AsyncDisposable {
         };
       });
       this.#wake = undefined;
-      await this.#copy?.storeIfDue(this.zone, this.#checkedAtMs);
+      await this.#saver.storeIfDue();
     }
   }
 
@@ -403,7 +403,7 @@ export class SecondaryZone implements AsyncDisposable {
         return { reason: error.message };
       }
       this.#transfers++;
-      this.#copy?.mark("content");
+      this.#saver.mark("content");
       if (outcome.foreignRecords > 0)
         this.#log.warn("ignored out-of-zone records from a primary", { records: outcome.foreignRecords });
       return undefined;
@@ -443,7 +443,7 @@ export class SecondaryZone implements AsyncDisposable {
     const { origin, soa, tree } = this.zone;
     this.#hasRecords = false;
     // A pending write would save the empty zone under the real serial.
-    this.#copy?.cancel();
+    this.#saver.cancel();
     this.#oversized.clear();
     await this.zone.adopt(emptyZone(origin, soa, tree.seed), new WorkSlices(this.#runtime.clock), {
       swap: true,
@@ -486,12 +486,12 @@ export class SecondaryZone implements AsyncDisposable {
     if (this.#at !== "current") this.#log.info("secondary zone is up to date", { serial: this.zone.serial });
     this.#at = "current";
     this.#isFromOtherPrimaries = false;
-    this.#checkedAtMs = clock.now();
+    this.#saver.checkedAtMs = clock.now();
     this.zone.setReady();
     this.#problem = undefined;
     this.#oversized.clear();
     this.#failures = 0;
-    this.#copy?.mark("time");
+    this.#saver.mark("time");
     const { refreshMs, expireMs } = refreshTimes(this.zone.soa, this.#options.bounds);
     this.#dueMs = clock.monotonicMs() + jittered(refreshMs, random);
     this.#expireAfter(expireMs);
@@ -518,36 +518,15 @@ export class SecondaryZone implements AsyncDisposable {
     });
   }
 
-  #openCopy(): ZoneSaver | undefined {
-    const { copyFolder: folder } = this.#options;
-    if (folder === undefined) return undefined;
-    const { origin } = this.zone;
-    return new ZoneSaver(this.#runtime, { folder, origin, log: this.#log, memory: this.#memory });
-  }
-
-  /** Leaves no outdated copy in either folder, because a restart with that folder would roll the zone back. */
-  async #changeFolder(): Promise<void> {
-    const previous = this.#copy;
-    this.#copy = this.#openCopy();
-    if (this.#at === "empty") return this.#loadCopy();
-    await this.#copy?.remove();
-    if (this.#at === "current") this.#copy?.mark("content");
-    await this.#copy?.store(this.zone, this.#checkedAtMs);
-    // If the save failed, the new folder may be a mistake, and the previous copy is the only one.
-    if (this.#copy?.dueMs !== undefined) return;
-    await previous?.remove();
-    // Both paths may lead to the same folder.
-    if (this.#at === "current") this.#copy?.mark("content");
-  }
-
   async #loadCopy(): Promise<void> {
-    if (this.#copy === undefined) return;
+    this.#saver.useFolder(this.#options.copyFolder);
+    if (this.#saver.folder === undefined) return;
     try {
       const loader = this.#startLoader();
-      const checkedAtMs = await this.#copy.read(loader.take, () => this.#memory?.hold(loader.usedBytes));
+      const checkedAtMs = await this.#saver.read(loader.take, () => this.#memory?.hold(loader.usedBytes));
       if (checkedAtMs === undefined) return;
       await this.#adopt(loader);
-      this.#checkedAtMs = checkedAtMs;
+      this.#saver.checkedAtMs = checkedAtMs;
       const { expireMs } = refreshTimes(this.zone.soa, this.#options.bounds);
       // If the clock was set back, treat the copy as just refreshed.
       const leftMs = expireMs - Math.max(0, this.#runtime.clock.now() - checkedAtMs);

@@ -22,6 +22,7 @@ const unlimited = { recordsMax: Number.POSITIVE_INFINITY, octetsMax: Number.POSI
  * the time of the last refresh. A corrupt copy is ignored, and the zone is transferred again.
  */
 export class ZoneCopy {
+  readonly folder: string;
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #origin: string;
@@ -33,6 +34,7 @@ export class ZoneCopy {
     readonly folder: string;
     readonly origin: string;
   }) {
+    this.folder = options.folder;
     this.#disk = options.disk;
     this.#clock = options.clock;
     this.#origin = options.origin;
@@ -89,6 +91,10 @@ export class ZoneCopy {
       throw error;
     }
     await this.markChecked(checkedAtMs);
+  }
+
+  async exists(): Promise<boolean> {
+    return (await this.#disk.read(`${this.#path}.checked`)) !== undefined;
   }
 
   async remove(): Promise<void> {
