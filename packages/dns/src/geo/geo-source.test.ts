@@ -230,7 +230,7 @@ test("a database that does not fit in memory leaves the last one in use, and is 
     [
       "eu",
       [
-        "the geo database /geo.mmdb cannot be read (no room); the last valid version stays in use, but a restart would lose it",
+        "the geo database /geo.mmdb cannot be loaded (no room); the last valid version stays in use, but a restart would lose it",
       ],
     ],
   );
@@ -260,6 +260,7 @@ test("a map that does not fit in memory beside the database leaves the last one 
   for (let poll = 0; poll < 30; poll++) await source.refresh();
   const { mapEntries, problems } = source.status;
   assert.deepEqual([chosen(), mapEntries, problems.map(({ reason }) => reason)], ["eu", 0, ["MapMissing"]]);
+  assert.match(problems[0]!.message, /^the geo map \/geo\.yaml cannot be loaded \(no room\)/);
   await source.refresh();
   assert.deepEqual([chosen(), source.status.problems], ["us", []]);
 });

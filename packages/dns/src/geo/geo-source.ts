@@ -96,8 +96,6 @@ export class GeoSource {
   #unusableMap: string | undefined;
   /** Forces a state to be published even if no file loads, so that `trusted` and changed options take effect. */
   #mustPublish: boolean;
-  /** The polls until `#mustPublish` is tried again, after there was too little memory. */
-  #pollsToSkip = 0;
   #sleepAbort = new AbortController();
   #reported = "[]";
 
@@ -149,7 +147,7 @@ export class GeoSource {
     const previousMap = this.#map;
     const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
     const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
-    const isPublishDue = this.#mustPublish && this.#pollsToSkip-- <= 0;
+    const isPublishDue = this.#mustPublish && !this.#databaseFile?.isSkipped && !this.#mapFile?.isSkipped;
     const mustRecompile = (hasNewMap || isPublishDue) && !hasNewDatabase;
     if (mustRecompile) await this.#compileWithLastGood(previousMap);
     const garbageBytes = databaseBytes?.length ?? (mustRecompile ? heldBytes : 0);
@@ -197,7 +195,6 @@ export class GeoSource {
       if (isOutOfMemory(error)) {
         (this.#map === previousMap ? this.#databaseFile : this.#mapFile)?.fail(error);
         this.#map = previousMap;
-        this.#pollsToSkip = pollsBetweenAttempts;
         return;
       }
       // An inherited database may be corrupt in fields that the previous source did not read.
@@ -277,6 +274,8 @@ class ChangingFile {
   isMissing = false;
   /** Why the file is missing, worded to follow its path in a message. */
   cause = "";
+  /** Whether the last poll was skipped, because memory was short at an earlier one. */
+  isSkipped = false;
   readonly #file: WatchedFile;
   #read: string | undefined;
   #lastStamp: string | undefined;
@@ -292,10 +291,11 @@ class ChangingFile {
 
   /** Returns the content if it has changed since the last call. */
   async changed(options: Parameters<WatchedFile["read"]>[0]): Promise<Uint8Array | undefined> {
+    this.isSkipped = this.#pollsToSkip-- > 0;
     try {
       const before = await this.#file.stamp();
-      if (before === this.#lastStamp && this.#pollsToSkip-- > 0) return undefined;
-      [this.#lastStamp, this.#pollsToSkip] = [before, 0];
+      if (this.isSkipped && before === this.#lastStamp) return undefined;
+      [this.#lastStamp, this.#pollsToSkip, this.isSkipped] = [before, 0, false];
       this.isMissing = before === undefined;
       this.cause = notFound;
       if (before === undefined || before === this.#read) return undefined;
@@ -313,7 +313,7 @@ class ChangingFile {
   /** Reports the file as unreadable. If memory was short, it is read again later, even if it has not changed. */
   fail(error: unknown): void {
     this.isMissing = true;
-    this.cause = `cannot be read (${messageOf(error)})`;
+    this.cause = `cannot be ${isOutOfMemory(error) ? "loaded" : "read"} (${messageOf(error)})`;
     if (isOutOfMemory(error)) [this.#read, this.#pollsToSkip] = [undefined, pollsBetweenAttempts];
   }
 }
