@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { GeoSelector } from "../geo/geo-selector.ts";
 import { writeMmdb } from "../testdata/mmdb-writer.ts";
 import { GeoWatcher } from "./geo-watcher.ts";
 
-test("new geo settings keep the last valid database if its file is damaged", async (context) => {
+test("new geo settings keep the last valid database if its file is damaged, and removing them drops it", async (context) => {
   const folder = await mkdtemp(join(tmpdir(), "meridian-geo-"));
   context.after(() => rm(folder, { recursive: true }));
   const database = join(folder, "geo.mmdb");
@@ -17,10 +18,20 @@ test("new geo settings keep the last valid database if its file is damaged", asy
     writeMmdb({ ipVersion: 4, recordBits: 24, networks: { "192.0.0.0/8": { datacenter: "eu" } } }),
   );
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
-  await using watcher = new GeoWatcher(runtime, { setGeo() {} });
+  const selector = new GeoSelector();
+  await using watcher = new GeoWatcher(runtime, { setGeo: (state) => selector.update(state) });
   await watcher.configure({ geo: { database }, zones: [] });
   await writeFile(database, "");
   await watcher.configure({ geo: { database, pollSeconds: 2 }, zones: [] });
   const { databaseType, problems } = watcher.status;
   assert.deepEqual([databaseType, problems.map(({ reason }) => reason)], ["Test", ["DatabaseUnusable"]]);
+
+  const client = { octets: Uint8Array.of(192, 0, 2, 1), at: 0, octetCount: 4 } as const;
+  const client6 = { octets: new Uint8Array(16), at: 0, octetCount: 16 } as const;
+  assert.equal(selector.isLocated(client), true);
+  await watcher.configure({ geo: undefined, zones: [] });
+  assert.deepEqual(
+    [selector.isLocated(client), selector.scopeOf(client), selector.scopeOf(client6)],
+    [false, 0, 0],
+  );
 });

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { parseChoice, type Runtime } from "@meridian/runtime";
 import { isEmptyGeoMap } from "../geo/geo-map.ts";
 import {
+  compileGeo,
   geoMapTags,
   GeoSource,
   readGeoSettings,
@@ -54,7 +55,10 @@ export class GeoWatcher implements AsyncDisposable {
     const lastGood = this.#source?.lastGood;
     await this[Symbol.asyncDispose]();
     this.#settings = settings;
-    if (settings === undefined) return;
+    if (settings === undefined) {
+      if (lastGood !== undefined) this.#authority.setGeo(await compileGeo({ fields: [] }));
+      return;
+    }
     const options = optionsOf(settings);
     const { log } = this.#runtime;
     const source: GeoSource = new GeoSource(this.#runtime, {

@@ -54,3 +54,12 @@ test("a change of one zone leaves the others, and releases the memory of its pre
     ],
   );
 });
+
+test("new geo data releases the memory of the previous data", () => {
+  const [large, small] = [100, 1].map(
+    (byteLength) => ({ zones: [], geo: { trie: { byteLength } } }) as unknown as SharedAuthority,
+  );
+  const sent = new SentZones(large!);
+  const released = [large!, small!, small!].map((shared) => sent.update(shared).releasedBytes);
+  assert.deepEqual(released, [0, 100, 0]);
+});

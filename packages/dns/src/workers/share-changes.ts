@@ -5,16 +5,18 @@ export interface ShareChange {
   /** The shared state, with only new or replaced zones. */
   readonly shared: SharedAuthority;
   readonly removedOrigins: readonly string[];
-  /** The memory of the zones that it replaces or removes. */
+  /** The memory of the zones and the geo data that it replaces or removes. */
   readonly releasedBytes: number;
 }
 
 /** The zones that the workers have been sent. */
 export class SentZones {
   readonly #zones: Map<string, SharedZone>;
+  #geo: SharedAuthority["geo"];
 
-  constructor({ zones }: SharedAuthority) {
+  constructor({ zones, geo }: SharedAuthority) {
     this.#zones = new Map(zones.map((zone) => [zone.origin, zone]));
+    this.#geo = geo;
   }
 
   /** @param only the one origin that `shared` covers, if it does not cover all */
@@ -24,7 +26,8 @@ export class SentZones {
     const zones = shared.zones.filter(
       ({ origin, generation }) => this.#zones.get(origin)?.generation !== generation,
     );
-    let releasedBytes = 0;
+    let releasedBytes = shared.geo === this.#geo ? 0 : (this.#geo?.trie.byteLength ?? 0);
+    this.#geo = shared.geo;
     for (const origin of [...removed, ...zones.map((zone) => zone.origin)])
       releasedBytes += this.#zones.get(origin)?.memory.byteLength ?? 0;
     for (const origin of removed) this.#zones.delete(origin);
