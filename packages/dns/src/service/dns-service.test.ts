@@ -34,7 +34,7 @@ test("check refuses what a start refuses, and secondary zones leave the memory t
   await writeFile(`${folder}/a.zone`, "$TTL 60\n@ SOA ns.test. admin.test. 1 60 60 3600 60\n@ NS ns.test.\n");
   await writeFile(`${folder}/dns.yaml`, JSON.stringify({ listen: ["127.0.0.1:0"], workers: 1, keys, zones }));
   const runtime = nodeRuntime({ dataFolder: "/", log: silentLogger });
-  const settings = await resolveDnsSettings(runtime.network, await readDnsConfigFile(`${folder}/dns.yaml`));
+  let settings = await resolveDnsSettings(runtime.network, await readDnsConfigFile(`${folder}/dns.yaml`));
 
   // A simulated process under 256 MiB, which grows when the journal is opened.
   let [usedMiB, replayedMiB] = [0, 0];
@@ -64,10 +64,20 @@ test("check refuses what a start refuses, and secondary zones leave the memory t
   };
 
   const hasWorkers = mmsgAvailability().available;
-  assert.equal(await outcome("check", 40, 230), "OK");
+  assert.equal(await outcome("check", 40, 220), "OK");
   assert.match(await outcome("check", 230, 230), hasWorkers ? /worker threads do not fit/ : /^OK$/);
-  assert.match(await outcome("check", 40, 246), hasWorkers ? /with the update journals/ : /^OK$/);
+  assert.match(await outcome("check", 40, 230), hasWorkers ? /with the update journals/ : /^OK$/);
   assert.match(await outcome("start", 40, 246), hasWorkers ? /with the update journals/ : /does not fit/);
-  assert.match(await outcome("start", 40, 230), hasWorkers ? /the zone does not fit/ : /got memory/);
+  assert.match(await outcome("start", 40, 230), hasWorkers ? /with the update journals/ : /got memory/);
+  assert.match(await outcome("start", 40, 220), hasWorkers ? /the zone does not fit/ : /got memory/);
   assert.match(await outcome("start", 40, 200), /got memory/);
+
+  // Many secondary zones need room beside the journal before they have any records.
+  const more = Array.from({ length: 200 }, (_, index) => ({
+    ...settings.zones[1]!,
+    origin: `b${index}.test`,
+  }));
+  settings = { ...settings, datapath: "dgram", zones: [...settings.zones, ...more] };
+  for (const action of ["check", "start"] as const)
+    assert.match(await outcome(action, 40, 246), /with the update journals, the zones do not fit/);
 });

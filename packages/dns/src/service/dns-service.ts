@@ -118,13 +118,11 @@ export class DnsService implements AsyncDisposable {
   static async check(runtime: Runtime, settings: DnsSettings): Promise<readonly string[]> {
     const service = new DnsService(runtime, settings);
     try {
-      const limits = await service.#openZones(undefined);
-      const startsWorkers = mainThreadReason(settings.datapath) === undefined;
-      const { zones } = await service.#prepare(settings, { startsWorkers });
+      await service.#openZones(undefined);
+      const { zones } = await service.#prepare(settings);
       const problems: string[] = [];
       const torn = await service.#zones.checkJournals(zones, problems);
       if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
-      if (startsWorkers && acceptsUpdates(settings)) checkWorkerRoom(limits);
       const geoProblems = await service.#geo.check(settings);
       const damaged = geoProblems.filter(
         ({ reason, isUnreadable }) => isUnreadable ?? reason.endsWith("Unusable"),
@@ -164,7 +162,7 @@ export class DnsService implements AsyncDisposable {
   reload(settings: DnsSettings): Promise<readonly string[]> {
     const reloaded = this.#reloading.then(async () => {
       // Run the steps that can fail before those that change state.
-      const prepared = await this.#prepare(settings, { startsWorkers: false });
+      const prepared = await this.#prepare(settings);
       await this.#queryLogFile?.reopen();
       await this.#openJournals(prepared);
       await this.#apply(prepared);
@@ -197,12 +195,10 @@ export class DnsService implements AsyncDisposable {
       queryLog: log,
     });
     const limits = await this.#openZones(workers);
-    const startsWorkers = workers !== undefined;
-    const prepared = await this.#prepare(settings, { startsWorkers, signal: stopping });
+    const prepared = await this.#prepare(settings, stopping);
     await this.#openJournals(prepared, stopping);
-    if (startsWorkers && acceptsUpdates(settings)) checkWorkerRoom(limits);
     // Secondary zones are loaded and transferred from here on, and could take the room that was just checked.
-    using _reserved = startsWorkers ? limits.reserveForWorkers() : undefined;
+    using _reserved = workers && limits.reserveForWorkers();
     await this.#apply(prepared);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
     const { identity } = prepared.credentials;
@@ -267,6 +263,8 @@ export class DnsService implements AsyncDisposable {
         answers,
         transferClient,
         limits,
+        startsWorkers: () =>
+          this.#server === undefined && mainThreadReason(this.#settings.datapath) === undefined,
         onSigning: (zone, signing) => {
           if (signing !== undefined) workers?.sign(signing);
           else workers?.unsign(zone.tree.origin);
@@ -285,17 +283,11 @@ export class DnsService implements AsyncDisposable {
     return limits;
   }
 
-  async #prepare(
-    settings: DnsSettings,
-    { startsWorkers, signal }: { readonly startsWorkers: boolean; readonly signal?: AbortSignal | undefined },
-  ): Promise<Prepared> {
+  async #prepare(settings: DnsSettings, signal?: AbortSignal): Promise<Prepared> {
     const problems: string[] = [];
     const credentials = await readCredentials(settings, problems, this.#runtime.log);
     const zones = await this.#zones.prepare(settings, { credentials, signal }, problems);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
-    // Checked before the journals are replayed, because this cautious estimate must not reject journals that fit.
-    const problem = this.#zones.roomProblem(zones, { startsWorkers });
-    if (problem !== undefined) throw new DnsServiceError("BadFile", problem);
     return { settings, credentials, zones };
   }
 
@@ -370,11 +362,6 @@ export class DnsService implements AsyncDisposable {
 
 function acceptsUpdates({ zones }: DnsSettings): boolean {
   return zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
-}
-
-function checkWorkerRoom(limits: ZoneLimits): void {
-  const problem = limits.workerProblem();
-  if (problem !== undefined) throw new DnsServiceError("BadFile", `with the update journals, ${problem}`);
 }
 
 function shortList(origins: readonly string[]): string {

@@ -48,9 +48,13 @@ export interface ServedZonesOptions {
   readonly transferClient: ZoneTransferClient;
   readonly limits: ZoneLimits;
   readonly answers: AnswerSigner;
+  /** Whether UDP workers will be started for the zones that are being prepared. */
+  readonly startsWorkers: () => boolean;
   /** Passes a zone's signing state to the worker threads; `undefined` if the zone is no longer signed. */
   readonly onSigning: (zone: Zone, signing: ZoneSigning | undefined) => void;
 }
+
+const afterJournals = "with the update journals, ";
 
 interface ServedZone {
   prepared: PreparedZone;
@@ -147,17 +151,8 @@ export class ServedZones implements AsyncDisposable {
     } catch (error) {
       problems.push(messageOf(error));
     }
+    this.#checkRoom(zones, problems);
     return zones;
-  }
-
-  /** See `ZoneLimits.roomProblem`. */
-  roomProblem(
-    prepared: readonly PreparedZone[],
-    { startsWorkers }: { readonly startsWorkers: boolean },
-  ): string | undefined {
-    const added = prepared.filter((zone) => "primaries" in zone && !this.#served.has(zone.origin));
-    const workerZones = startsWorkers ? prepared.length : 0;
-    return this.#options.limits.roomProblem({ secondaries: added.length, workerZones });
   }
 
   /**
@@ -183,6 +178,7 @@ export class ServedZones implements AsyncDisposable {
         if (error instanceof DnsError && error.code === "TooLarge") break;
       }
     }
+    if (opened.length > 0) this.#checkRoom(prepared, problems, afterJournals);
     if (problems.length > 0) for (const origin of opened) await updates.remove(origin);
   }
 
@@ -210,6 +206,7 @@ export class ServedZones implements AsyncDisposable {
         problems.push(`${at}: ${messageOf(error).replaceAll(path, () => journal)}`);
       }
     }
+    if (journalsOf(prepared).next().done !== true) this.#checkRoom(prepared, problems, afterJournals);
     return torn;
   }
 
@@ -245,6 +242,18 @@ export class ServedZones implements AsyncDisposable {
       keys?.zoneKeys[Symbol.dispose]();
       await secondary?.[Symbol.asyncDispose]();
     }
+  }
+
+  /** See `ZoneLimits.roomProblem`. */
+  #checkRoom(prepared: readonly PreparedZone[], problems: string[], prefix = ""): void {
+    if (problems.length > 0) return;
+    const { limits, startsWorkers } = this.#options;
+    const added = prepared.filter((zone) => "primaries" in zone && !this.#served.has(zone.origin));
+    const problem = limits.roomProblem({
+      secondaries: added.length,
+      workerZones: startsWorkers() ? prepared.length : 0,
+    });
+    if (problem !== undefined) problems.push(prefix + problem);
   }
 
   /** @throws DnsError `TooLarge` */

@@ -92,9 +92,17 @@ test("new secondary zones need room before they have any records", () => {
   assert.deepEqual([fits(100, 3_000), fits(100, 4_000), fits(256, 0)], [true, false, true]);
 });
 
-test("replayed journals must leave the least that a worker takes", () => {
-  assert.equal(limitsOf({ live: 232 }).workerProblem(), undefined);
-  assert.match(limitsOf({ live: 234 }).workerProblem()!, /UDP worker threads do not fit in .* 256 MiB/);
+test("the workers need 28 MiB for the first and 18 MiB for each other, however much of the limit that is", () => {
+  const problem = (workers: number, live: number) =>
+    limitsOf({ live, workers }).roomProblem({ secondaries: 0, workerZones: 1 });
+  for (const [workers, live] of [
+    [1, 224],
+    [4, 170],
+    [8, 98],
+  ] as const) {
+    assert.equal(problem(workers, live), undefined);
+    assert.match(problem(workers, live + 2)!, /UDP worker threads do not fit in .* 256 MiB/);
+  }
 });
 
 test("a refusal suggests a change to the workers only if that would be enough", () => {

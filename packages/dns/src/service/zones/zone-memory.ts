@@ -8,10 +8,11 @@ const mebibyte = 2 ** 20;
 /** What the server takes without zones, including the garbage of a transfer. */
 const baseBytes = 76 * mebibyte;
 const workerBytes = 12 * mebibyte;
-/** The most that a worker takes while it starts and warms up. */
-const workerStartBytes = { base: 28 * mebibyte, perZone: 4 * 1024 };
-/** What the rest of a start takes besides `workerBytes`: the listeners, and the warm-up of the workers and of updates. */
-const startBytes = 8 * mebibyte;
+/**
+ * The most that workers take while they start. A third of it is for the JIT compiler, which runs after they are ready,
+ * whether or not they get queries.
+ */
+const workerStartBytes = { first: 28 * mebibyte, further: 18 * mebibyte, perZone: 4 * 1024 };
 /** Without its records, but with its first transfer. */
 const secondaryZoneBytes = 48 * 1024;
 /** For the kernel's memory of the sockets and files of transfers, and for what the workers allocate meanwhile. */
@@ -43,14 +44,12 @@ export interface ZoneLimits {
   /** Measures whether the process has room for an allocation, unless the limit is fixed. @throws DnsError `TooLarge` */
   readonly checkMemory: ((nextBytes: number) => void) | undefined;
   /**
-   * Why what follows the reading of zone files would not fit, if so.
+   * Why what follows the reading of zone files and journals would not fit, if so.
    *
    * @param pending the secondary zones that will be opened, and the zones for which UDP workers will be started
    */
   roomProblem(pending: { readonly secondaries: number; readonly workerZones: number }): string | undefined;
-  /** Why the UDP workers cannot start beside the replayed journals, even with the least memory that they take. */
-  workerProblem(): string | undefined;
-  /** Keeps secondary zones from taking the room that `workerProblem` checks, until the result is disposed of. */
+  /** Keeps secondary zones from taking the room that the UDP workers need to start, until the result is disposed of. */
   reserveForWorkers(): Disposable;
   /** What the zones loaded so far leave for DNS over TLS or HTTPS. With both, `serverCount` is 2, and each gets half. */
   forTls(serverCount?: number): { readonly memoryBytes: number; readonly hasMemory: () => boolean };
@@ -60,7 +59,7 @@ export interface ZoneLimits {
 
 /** One for each core but the main thread's, unless they would take over half of the memory. */
 export function defaultWorkers(machine: { cores: number; limitBytes: number }, endpoints: number): number {
-  const fitting = Math.floor(machine.limitBytes / 2 / workerStartBytes.base / Math.max(1, endpoints));
+  const fitting = Math.floor(machine.limitBytes / 2 / workerStartBytes.first / Math.max(1, endpoints));
   return Math.max(1, Math.min(machine.cores - 1, fitting));
 }
 
@@ -77,10 +76,12 @@ export function zoneLimits(
 ): ZoneLimits {
   const { limitBytes, collector } = memory;
   const limitText = `the memory limit of ${Math.round(limitBytes / mebibyte)} MiB`;
-  // Workers that would not even fit must be idle, or unused by the datapath.
-  const forWorkers = (bytes: number, count: number): number =>
-    Math.min(count * listen.length * bytes, limitBytes / 4);
-  const freeBytes = limitBytes - baseBytes - forWorkers(workerBytes, workers);
+  // Workers that would not even fit must be unused by the datapath.
+  const freeBytes = limitBytes - baseBytes - Math.min(workers * listen.length * workerBytes, limitBytes / 4);
+  const startBytes = (count: number, zones: number): number => {
+    const { first, further, perZone } = workerStartBytes;
+    return count === 0 ? 0 : first - further + count * listen.length * (further + zones * perZone);
+  };
   const onRelease = (bytes: number): void => {
     collector.release(bytes);
     // The caller may still refer to the memory.
@@ -121,18 +122,19 @@ export function zoneLimits(
   // The estimate above leaves room for sustained load, so it would refuse files that fit. Measure instead.
   const isMeasured = primaryZones?.memoryMiB === undefined;
   /** The message suggests a change to the workers only if that would be enough. */
-  const problemWith = (bytesPerWorker: number, otherBytes = 0): string | undefined => {
+  const roomProblem: ZoneLimits["roomProblem"] = ({ secondaries, workerZones }) => {
     const fits = (count: number): boolean => {
-      const bytes = otherBytes + forWorkers(bytesPerWorker, count);
+      const bytes =
+        secondaries * secondaryZoneBytes + (workerZones === 0 ? 0 : startBytes(count, workerZones));
       return bytes === 0 || hasRoom(memory, bytes);
     };
     if (!isMeasured || fits(workers)) return undefined;
     const remedies = ["serve fewer or smaller zones"];
-    if (bytesPerWorker > 0) {
+    if (workerZones > 0) {
       if (workers > 1 && fits(1)) remedies.push(`lower workers from ${workers}`);
       else if (fits(0)) remedies.push("set datapath to dgram (slower, but without worker threads)");
     }
-    const subject = bytesPerWorker > 0 ? "the zones and the UDP worker threads" : "the zones";
+    const subject = workerZones > 0 ? "the zones and the UDP worker threads" : "the zones";
     return `${subject} do not fit in ${limitText}; ${remedies.join(", ")}, or raise the memory limit`;
   };
   return {
@@ -143,14 +145,9 @@ export function zoneLimits(
       if (isMeasured) checkMemory(nextBytes);
       else if (readBytes + nextBytes > smallLoadBytes) primary.checkRoom(readBytes + nextBytes);
     },
-    roomProblem({ secondaries, workerZones }) {
-      const bytesPerWorker =
-        workerZones === 0 ? 0 : workerStartBytes.base + workerZones * workerStartBytes.perZone;
-      return problemWith(bytesPerWorker, secondaries * secondaryZoneBytes);
-    },
-    workerProblem: () => problemWith(workerBytes, startBytes),
+    roomProblem,
     reserveForWorkers() {
-      reservedBytes = forWorkers(workerBytes, workers) + startBytes;
+      reservedBytes = startBytes(workers, 0);
       return { [Symbol.dispose]: () => void (reservedBytes = 0) };
     },
     forTls: (serverCount = 1) => ({
