@@ -1,5 +1,5 @@
 import { silentLogger, type Endpoint } from "@meridian/runtime";
-import { Simulation, type SimNode } from "@meridian/runtime/sim";
+import { Simulation, type SimLogLine, type SimNode } from "@meridian/runtime/sim";
 import { DnsClient } from "../client/dns-client.ts";
 import { Authority } from "../server/authority.ts";
 import { createRequestPipeline } from "../server/request-pipeline.ts";
@@ -66,6 +66,7 @@ export async function serveZone(node: SimNode, octet: number, zone: Zone): Promi
 interface Fixture {
   readonly sim: Simulation;
   readonly node: SimNode;
+  readonly logs: readonly SimLogLine[];
   readonly open: (
     primaries: readonly Primary[],
     more?: Partial<SecondaryZoneOptions>,
@@ -73,11 +74,13 @@ interface Fixture {
 }
 
 export function setup(seed = 1): Fixture {
-  const sim = new Simulation({ seed });
+  const logs: SimLogLine[] = [];
+  const sim = new Simulation({ seed, onLog: (line) => void logs.push(line) });
   const node = sim.node({ name: "secondary", addresses: ["10.0.0.1"] });
   return {
     sim,
     node,
+    logs,
     open: (primaries, more = {}) => {
       const { runtime } = node;
       const client = new DnsClient(runtime);

@@ -64,7 +64,7 @@ const notifyIntervalMs = 1_000;
 /** Retry backoff before the first transfer, while there is no SOA retry time. */
 const firstRetryMs = 1_000;
 const firstRetryMaxMs = 60_000;
-/** Backoff for a primary whose zone was too large. Each attempt downloads as much as fits. */
+/** Backoff for a primary or saved copy whose zone was too large. Each attempt loads as much as fits. */
 const oversizedRetryMs = 5_000;
 const oversizedRetryMaxMs = 300_000;
 
@@ -79,8 +79,7 @@ const placeholderSoa: ZoneSoa = {
   ttl: 0,
 };
 
-interface Oversized {
-  readonly problem: string;
+interface Retry {
   readonly attempts: number;
   readonly retryAtMs: number;
 }
@@ -107,7 +106,9 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #saver: ZoneSaver;
   readonly #memory: ZoneMemory | undefined;
   readonly #compactor: ZoneCompactor;
-  readonly #oversized = new Map<Primary, Oversized>();
+  readonly #oversized = new Map<Primary, Retry & { readonly problem: string }>();
+  /** Set if the saved copy failed to load. It is tried again while the zone is empty. */
+  #loadRetry: Retry | undefined;
   /** Aborts the refresh in progress when the zone is reconfigured or closed. */
   #stop = new AbortController();
   #isClosed = false;
@@ -186,6 +187,7 @@ export class SecondaryZone implements AsyncDisposable {
   refresh(): void {
     for (const [primary, oversized] of this.#oversized)
       this.#oversized.set(primary, { ...oversized, retryAtMs: 0 });
+    this.#loadRetry &&= { ...this.#loadRetry, retryAtMs: 0 };
     this.#dueMs = this.#runtime.clock.monotonicMs();
     this.#wake?.();
   }
@@ -224,8 +226,9 @@ export class SecondaryZone implements AsyncDisposable {
       this.#isFromOtherPrimaries ||= !servers.some((server) => previous.has(server));
       this.#problem = undefined;
       for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
-      this.#dueMs = this.#runtime.clock.monotonicMs();
+      this.refresh();
       while (this.#options.copyFolder !== this.#saver.folder) {
+        this.#loadRetry = undefined;
         if (this.#at === "empty") await this.#loadCopy();
         else await this.#saver.moveTo(this.#options.copyFolder, { isCurrent: this.#at === "current" });
       }
@@ -241,7 +244,10 @@ export class SecondaryZone implements AsyncDisposable {
       for (const primary of notifiers) this.#notified.delete(primary);
       const now = clock.monotonicMs();
       for (const primary of notifiers) this.#notifyHandledMs.set(primary, now);
+      // The refresh sets the next time, unless `refresh` is called meanwhile.
+      this.#dueMs = Infinity;
       try {
+        if (this.#at === "empty" && now >= (this.#loadRetry?.retryAtMs ?? Infinity)) await this.#loadCopy();
         await this.#check([
           ...notifiers,
           ...this.#options.primaries.filter((primary) => !notifiers.includes(primary)),
@@ -329,7 +335,7 @@ export class SecondaryZone implements AsyncDisposable {
 
   /** Transfers the zone, unless it was too large a short time ago. Returns an error message on failure. */
   async #transferIfDue(primary: Primary): Promise<string | undefined> {
-    const { clock, random } = this.#runtime;
+    const { clock } = this.#runtime;
     const before = this.#oversized.get(primary);
     if (before !== undefined && clock.monotonicMs() < before.retryAtMs) return before.problem;
     const failure = await this.#transfer(primary).finally(() => this.#memory?.release());
@@ -338,19 +344,20 @@ export class SecondaryZone implements AsyncDisposable {
       return failure?.reason;
     }
     const problem = failure.reason;
-    const attempts = before?.attempts ?? 0;
-    const retryMs = jittered(Math.min(oversizedRetryMaxMs, oversizedRetryMs * 2 ** attempts), random);
-    this.#oversized.set(primary, {
-      problem,
-      attempts: attempts + 1,
-      retryAtMs: clock.monotonicMs() + retryMs,
-    });
+    this.#oversized.set(primary, { problem, ...this.#nextRetry(before) });
     if (before === undefined)
       this.#log.error("refused a zone transfer that is too large", {
         primary: formatEndpoint(primary),
         problem,
       });
     return problem;
+  }
+
+  #nextRetry(before: Retry | undefined): Retry {
+    const { clock, random } = this.#runtime;
+    const attempts = before?.attempts ?? 0;
+    const retryMs = jittered(Math.min(oversizedRetryMaxMs, oversizedRetryMs * 2 ** attempts), random);
+    return { attempts: attempts + 1, retryAtMs: clock.monotonicMs() + retryMs };
   }
 
   /** Fetches and applies a transfer. Returns `undefined` on success. */
@@ -493,7 +500,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#failures = 0;
     this.#saver.mark("time");
     const { refreshMs, expireMs } = refreshTimes(this.zone.soa, this.#options.bounds);
-    this.#dueMs = clock.monotonicMs() + jittered(refreshMs, random);
+    this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + jittered(refreshMs, random));
     this.#expireAfter(expireMs);
   }
 
@@ -506,7 +513,7 @@ export class SecondaryZone implements AsyncDisposable {
         ? Math.min(firstRetryMaxMs, firstRetryMs * 2 ** Math.min(this.#failures, 10))
         : refreshTimes(this.zone.soa, this.#options.bounds).retryMs;
     this.#failures++;
-    this.#dueMs = clock.monotonicMs() + jittered(retryMs, random);
+    this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + jittered(retryMs, random));
   }
 
   #expireAfter(ms: number): void {
@@ -520,6 +527,8 @@ export class SecondaryZone implements AsyncDisposable {
 
   async #loadCopy(): Promise<void> {
     this.#saver.useFolder(this.#options.copyFolder);
+    const before = this.#loadRetry;
+    this.#loadRetry = undefined;
     if (this.#saver.folder === undefined) return;
     try {
       const loader = this.#startLoader();
@@ -536,7 +545,8 @@ export class SecondaryZone implements AsyncDisposable {
         this.#expireAfter(leftMs);
       }
     } catch (error) {
-      this.#log.warn("failed to load the secondary zone from disk", { error });
+      this.#loadRetry = this.#nextRetry(before);
+      if (before === undefined) this.#log.warn("failed to load the secondary zone from disk", { error });
     } finally {
       this.#memory?.release();
     }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { at, lines, makeZone, primaryNode, put, serveZone, setup } from "../testdata/secondary-fixture.ts";
 import type { ZoneDelta } from "../zone/wire-record.ts";
+import { TransferMemory } from "./transfer-memory.ts";
 
 test("a restarted secondary serves its saved copy immediately, unless it has expired", async () => {
   const { sim, node, open } = setup(4);
@@ -123,6 +124,54 @@ test("a failed save removes the outdated copy, and is retried", async () => {
   replace.mock.restore();
   await sim.run({ untilMs: 140_000 });
   assert.equal(await savedSerial(), zone.serial);
+});
+
+for (const [trigger, withinMs] of [
+  ["refresh", 10_000],
+  ["reconfigure", 100],
+  ["the backoff", 400_000],
+] as const)
+  test(`a saved copy that did not fit is loaded after ${trigger}, once there is room`, async () => {
+    const { sim, logs, open } = setup();
+    const zone = makeZone();
+    zone.setSoa({ expire: 86_400 });
+    await primaryNode(sim, 2, zone);
+    await open([at(2)], { copyFolder: "zones" });
+    await sim.run({ untilMs: 1_000 });
+    let limitBytes = 0;
+    const memory = new TransferMemory({ limitBytes: () => limitBytes, remedy: "" });
+    const secondary = await open([at(9)], { copyFolder: "zones", memory });
+    await sim.run({ untilMs: 1_000_000 });
+    // A refresh in progress must not swallow the trigger.
+    const { checks } = secondary.state;
+    await sim.run({ until: () => secondary.state.checks > checks, untilMs: 1_100_000 });
+    assert.equal(secondary.state.at, "empty");
+    limitBytes = 2 ** 20;
+    if (trigger === "refresh") secondary.refresh();
+    if (trigger === "reconfigure") secondary.reconfigure({ primaries: [at(8)], copyFolder: "zones" });
+    await sim.run({ untilMs: sim.nowMs + withinMs });
+    assert.deepEqual([secondary.zone.ready, lines(secondary.zone)], [true, lines(zone)]);
+    assert.equal(logs.filter(({ message }) => message.startsWith("failed to load")).length, 1);
+  });
+
+test("a saved copy that did not fit never replaces a transferred version", async () => {
+  const { sim, node, open } = setup();
+  const { disk } = node.runtime;
+  await primaryNode(sim, 2, makeZone(10));
+  const newer = await primaryNode(sim, 3, makeZone(11));
+  await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 1_000 });
+  const older = (await sim.complete(disk.read("zones/p.test.axfr")))!;
+  let limitBytes = 0;
+  const memory = new TransferMemory({ limitBytes: () => limitBytes, remedy: "" });
+  const secondary = await open([at(3)], { copyFolder: "zones", memory });
+  limitBytes = 2 ** 20;
+  await sim.run({ untilMs: 2_000 });
+  newer.crash();
+  await sim.complete(disk.replace("zones/p.test.axfr", older));
+  secondary.refresh();
+  await sim.run({ untilMs: 20_000 });
+  assert.equal(secondary.state.serial, 11);
 });
 
 test("a corrupt saved copy is ignored", async () => {

@@ -213,6 +213,7 @@ export class ServedZones implements AsyncDisposable {
   /** Serves these zones, and removes all others. */
   async apply(prepared: readonly PreparedZone[]): Promise<void> {
     const { authority, transfers } = this.#options;
+    const running = this.secondaries;
     transfers.setPolicy(transferPolicyOf(prepared));
     for (const each of prepared) {
       if ("zone" in each) await this.#applyFileZone(each);
@@ -225,6 +226,8 @@ export class ServedZones implements AsyncDisposable {
       this.#served.delete(origin);
       await this.#release(served);
     }
+    // Last, so that a zone that did not fit gets the memory of the zones that were removed.
+    for (const secondary of running) secondary.refresh();
   }
 
   /** Call this after a reload, which discards either the zones that it read or their previous versions. */
@@ -396,9 +399,8 @@ export class ServedZones implements AsyncDisposable {
     const copyFolder = settings.copyFolder === undefined ? undefined : diskPath(settings.copyFolder);
     if (before?.secondary !== undefined && "primaries" in before.prepared) {
       const old = before.prepared;
-      if (isDeepStrictEqual([old.primaries, old.settings.copyFolder], [primaries, settings.copyFolder]))
-        before.secondary.refresh();
-      else before.secondary.reconfigure({ primaries, copyFolder });
+      if (!isDeepStrictEqual([old.primaries, old.settings.copyFolder], [primaries, settings.copyFolder]))
+        before.secondary.reconfigure({ primaries, copyFolder });
       this.#updateNotifyTargets(before, prepared);
       return;
     }
