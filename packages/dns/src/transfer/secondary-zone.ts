@@ -540,6 +540,10 @@ export class SecondaryZone implements AsyncDisposable {
       // If the clock was set back, treat the copy as just refreshed.
       const leftMs = expireMs - Math.max(0, this.#runtime.clock.now() - checkedAtMs);
       this.#at = leftMs > 0 ? "current" : "expired";
+      this.#log.info("loaded the secondary zone from disk", {
+        serial: this.zone.serial,
+        expired: leftMs <= 0,
+      });
       if (leftMs > 0) {
         this.zone.setReady();
         this.#expireAfter(leftMs);

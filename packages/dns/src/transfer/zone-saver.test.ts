@@ -5,7 +5,7 @@ import type { ZoneDelta } from "../zone/wire-record.ts";
 import { TransferMemory } from "./transfer-memory.ts";
 
 test("a restarted secondary serves its saved copy immediately, unless it has expired", async () => {
-  const { sim, node, open } = setup(4);
+  const { sim, node, logs, open } = setup(4);
   const zone = makeZone();
   const primary = await primaryNode(sim, 2, zone);
   const first = await open([at(2)], { copyFolder: "zones" });
@@ -25,6 +25,12 @@ test("a restarted secondary serves its saved copy immediately, unless it has exp
   node.restart();
   const fourth = await open([at(2)], { copyFolder: "zones" });
   assert.deepEqual([fourth.state.at, fourth.zone.ready], ["expired", false]);
+  assert.deepEqual(
+    logs
+      .filter(({ message }) => message === "loaded the secondary zone from disk")
+      .map(({ fields }) => fields),
+    [false, false, true].map((expired) => ({ zone: "p.test", serial: 10, expired })),
+  );
 });
 
 test("the previous copy stays if the zone cannot be saved in a new folder", async (t) => {
