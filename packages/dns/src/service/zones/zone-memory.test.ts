@@ -56,6 +56,13 @@ test("primaryZones.memoryMiB replaces the measurement", () => {
   );
 });
 
+test("a refused secondary zone names the limit to raise", () => {
+  const grow = (transfersIn: object) => () =>
+    limitsOf({}, {}, transfersIn).secondary.checkRoom(200 * mebibyte);
+  assert.throws(grow({}), /; shrink the zone, or raise the server's memory limit$/);
+  assert.throws(grow({ memoryMiB: 100 }), /; shrink the zone, or raise transfersIn\.memoryMiB and restart$/);
+});
+
 test("a small zone can be reloaded although a fixed limit is used up", () => {
   const limits = limitsOf({ served: 100 }, { memoryMiB: 100 });
   limits.checkLoad(mebibyte / 2, 0);

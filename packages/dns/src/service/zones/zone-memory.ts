@@ -110,8 +110,8 @@ export function zoneLimits(
           : mebibytes * mebibyte,
       remedy:
         mebibytes === undefined
-          ? `shrink the zone, or raise the memory limit, which the default of ${setting}.memoryMiB follows`
-          : `shrink the zone, or raise ${setting}.memoryMiB${kind === "primary" ? " and restart" : ""}`,
+          ? "shrink the zone, or raise the server's memory limit"
+          : `shrink the zone, or raise ${setting}.memoryMiB and restart`,
       onRelease,
       checkMemory: kind === "secondary" && mebibytes === undefined ? checkTransfer : undefined,
     });
