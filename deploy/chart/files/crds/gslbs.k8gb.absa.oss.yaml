@@ -353,6 +353,12 @@ spec:
                             namespace:
                               type: string
                               description: The namespace of the Service.
+                      exposedIps:
+                        type: array
+                        description: This cluster's addresses for the host. Present only if the hosts
+                          are behind different Gateways.
+                        items:
+                          type: string
                 proxies:
                   type: array
                   description: The Services of the ingress controller or Gateways in front of the

@@ -33,6 +33,8 @@ export interface ProxyPort {
   readonly names?: readonly string[];
   /** Whether the number may be a container port, as in the listeners of Traefik and Istio. */
   readonly mayBeTargetPort?: boolean;
+  /** Set for an ignored Gateway. All ports of its last known Services then count. */
+  readonly isUnknown?: boolean;
 }
 
 /** A host and every Service behind it, over all rules that name the host. */
@@ -104,15 +106,15 @@ export interface ReferenceProblem {
 }
 
 /** The result of resolving a Gslb's reference. */
-export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> & {
-  /** The health of the Services in `status.proxies`. For a resolved reference, it is set only if they may explain every outage. */
-  readonly proxyHealth?: ProxyHealth;
-} & (
+export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
+  (
     | {
         readonly kind: "resolved";
         readonly servers: readonly Server[];
         readonly problems?: readonly ReferenceProblem[];
         readonly proxies?: readonly GslbProxy[];
+        /** The hosts whose outage, if they have one, shows in the Services of `status.proxies`. */
+        readonly downByProxy?: ReadonlySet<string>;
         /** Limits of the health check, for the `ResolvedRefs` message. */
         readonly notes?: readonly string[];
         /** About annotations that have no effect where they are, for the `Accepted` message. */
@@ -120,7 +122,11 @@ export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> & {
         /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
         readonly isCanary?: boolean;
       }
-    | ({ readonly kind: "failed" } & ReferenceFailure)
+    | ({
+        readonly kind: "failed";
+        /** The health of the Services in `status.proxies` at a host's last addresses. */
+        readonly proxyHealth?: (host: string) => ProxyHealth;
+      } & ReferenceFailure)
   );
 
 /** The addresses at which this cluster serves a Gslb's hosts. */

@@ -1,5 +1,5 @@
 import { ownField, type Condition } from "@meridian/kube";
-import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import { addressesOf, splitFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { addressTest } from "../policy/address-filter.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
@@ -139,7 +139,10 @@ export function* planInSteps(
   yield;
   const healthy = written === undefined ? {} : yield* healthyRecords(written, snapshot);
   const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
-  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, snapshot, shared);
+  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, snapshot, {
+    shared,
+    addresses,
+  });
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
@@ -255,17 +258,25 @@ function keptConditions(
 
 function* hostStatuses(
   hosts: readonly HostPlan[],
-  { reference }: GslbSnapshot,
-  shared: SharedValues,
+  { reference, exposed }: GslbSnapshot,
+  {
+    shared,
+    addresses,
+  }: { readonly shared: SharedValues; readonly addresses: (host: string) => FamilyTargets },
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
+  const hasOwnAddresses =
+    exposed.hosts !== undefined &&
+    (reference.kind === "failed" || reference.servers.some(({ gateways }) => gateways !== undefined));
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
     // Omit the Services unless `status.proxies` shows this outage, or the host would be published once the reference fails.
-    const isCutOff = outage !== undefined && reference.proxyHealth?.outage === undefined;
+    const isCutOff =
+      outage !== undefined && reference.kind === "resolved" && reference.downByProxy?.has(host) !== true;
     const reachable = services.filter(({ isRefused = false }) => !isRefused && !isCutOff);
     servers.push({
       host,
       services: shared.of(reachable.map(({ name, namespace }) => ({ name, namespace }))),
+      ...(hasOwnAddresses && { exposedIps: shared.of(addressesOf(addresses(host))) }),
     });
     yield;
   }
@@ -302,7 +313,7 @@ function lastServers({ gslb, reference }: GslbSnapshot): readonly Server[] {
         services: services.slice(0, hostServicesMax),
         isServedWithoutService: wasHealthy && services.length === 0,
         // Skip hosts without Services: once unhealthy, they could not recover.
-        ...(services.length > 0 && reference.proxyHealth),
+        ...(services.length > 0 && reference.kind === "failed" && reference.proxyHealth?.(host)),
       },
     ];
   });
@@ -324,7 +335,7 @@ export function usableAddresses(snapshot: GslbSnapshot): AddressTest {
   return usabilityTest(servers, addressFilter && addressTest(addressFilter));
 }
 
-/** This cluster's addresses for each host. The status holds the last known ones only while all hosts share them. */
+/** This cluster's addresses for each host. `status.loadBalancer` holds the last known ones only while all hosts share them. */
 function addressesByHost(
   snapshot: GslbSnapshot,
   stored: (host: string) => StoredHost,

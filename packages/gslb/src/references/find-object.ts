@@ -7,7 +7,13 @@ export type Found<T> = { readonly is: "found"; readonly object: T } | NotFound;
 
 export type NotFound =
   /** The informer cache for the kind has not synced yet. */
-  { readonly is: "pending" } | { readonly is: "missing"; readonly why: ReferenceFailure };
+  | { readonly is: "pending" }
+  | {
+      readonly is: "missing";
+      readonly why: ReferenceFailure;
+      /** Set if the object exists, and the cache budget omits it. */
+      readonly isIgnored?: true;
+    };
 
 /**
  * Looks up an object by `namespace/name`.
@@ -22,7 +28,7 @@ export function findObject<T extends KubeObject>(
   const object = reads.get(kind, key);
   if (object !== undefined) return { is: "found", object };
   const omitted = omittedObject(reads, kind, key);
-  if (omitted !== undefined) return { is: "missing", why: omitted };
+  if (omitted !== undefined) return { is: "missing", why: omitted, isIgnored: true };
   const unavailable = unavailableKind(reads, kind);
   if (unavailable !== undefined) return unavailable;
   const message = `${kind.kind} ${key} (referenced by ${namedBy}) does not exist; create it or correct the reference`;

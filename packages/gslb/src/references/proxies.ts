@@ -22,6 +22,7 @@ type PortRule = (service: Service) => (port: ServicePort) => boolean;
 export const servicesNamedMax = 10;
 const httpPort: ProxyPort = { protocol: "TCP", numbers: [80, 443] };
 const httpsPort: ProxyPort = { protocol: "TCP", numbers: [443, 80] };
+const unknownPort: ProxyPort = { protocol: "TCP", numbers: [], isUnknown: true };
 
 /** The port of a kind that names none. A host with a certificate is reached on 443, and any other on 80. */
 export function webPort({ hasTls }: { readonly hasTls: boolean }): ProxyPort {
@@ -35,9 +36,10 @@ export function webPort({ hasTls }: { readonly hasTls: boolean }): ProxyPort {
  */
 export function proxiesAmong(
   services: readonly Service[],
-  { protocol, numbers, names = [], mayBeTargetPort = false }: ProxyPort,
+  { protocol, numbers, names = [], mayBeTargetPort = false, isUnknown = false }: ProxyPort,
   { reads, known = [] }: { readonly reads: RecordedReads; readonly known?: readonly string[] },
 ): readonly Proxy[] {
+  if (isUnknown) return withAllPorts(services.filter(({ metadata }) => known.includes(objectKey(metadata))));
   const wantedNames = new Set(names);
   const targetsOf = ({ metadata }: Service): ((port: ServicePort) => readonly number[]) =>
     targetPortsIn(reads.sliceSummaries(objectKey(metadata)));
@@ -78,6 +80,10 @@ export function proxiesAmong(
     if (matching.length > 0) return matching;
   }
   return [];
+}
+
+export function withAllPorts(services: readonly Service[]): readonly Proxy[] {
+  return services.map((service) => ({ service, ports: service.spec?.ports ?? [] }));
 }
 
 /** Why none of these proxies serves. `undefined` if one may, or if there are none. */
@@ -152,6 +158,11 @@ export function proxyState(
     proxies: keysOf(proxies),
     proxyOutage: isIdentified ? proxyOutage(proxies, reads) : undefined,
   };
+}
+
+/** The frontend of a Gateway that the cache budget omits, from the Services that the Gslb's status lists for it. */
+export function ignoredFrontend(gateway: string, gslb: Gslb, reads: RecordedReads): Frontend {
+  return { gateway, ...proxyState({ gateway, addresses: [], port: unknownPort }, gslb, reads) };
 }
 
 /** The frontend of a kind whose hosts are served on port 80 or 443, at the addresses in its status. */

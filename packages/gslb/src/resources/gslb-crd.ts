@@ -206,6 +206,9 @@ const status: StructuralSchema = {
               },
             },
           },
+          exposedIps: texts(
+            "This cluster's addresses for the host. Present only if the hosts are behind different Gateways.",
+          ),
         },
       },
     },

@@ -96,6 +96,8 @@ export interface GslbProxy {
 export interface GslbServer {
   readonly host?: string;
   readonly services?: readonly { readonly name: string; readonly namespace: string }[];
+  /** This cluster's addresses for the host. Present only if the hosts are behind different Gateways. */
+  readonly exposedIps?: readonly string[];
 }
 
 /**

@@ -12,7 +12,7 @@ import { proxiesMax } from "../../resources/status-limits.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { joinMessages } from "../../text/short-text.ts";
 import { servicesAt } from "../exposed-services.ts";
-import { isTracked, oncePerServices, proxiesAmong, proxyOutage } from "../proxies.ts";
+import { isTracked, oncePerServices, proxiesAmong, proxyOutage, withAllPorts } from "../proxies.ts";
 import type { RecordedReads } from "../reference-source.ts";
 import { itemCost } from "../resolution-cost.ts";
 import { objectSource } from "./exposed-addresses.ts";
@@ -45,12 +45,17 @@ export function withProxyHealth(
       : { ...reference, proxyHealth: lastProxyHealth(gslb, gslb.status?.proxies, facts) };
   const judged = withAddressHealth(reference, facts);
   if (judged.servers.every(({ outage }) => outage === undefined)) return judged;
-  // A host that no listener accepts stays down when the proxy recovers.
-  if (reference.servers.some(({ outage, dataPlane }) => outage !== undefined && dataPlane === undefined))
-    return judged;
   // Prefer the stored list, because k8gb's CRD prunes it.
   const proxies = gslb.status?.servers?.length ? gslb.status.proxies : reference.proxies;
-  return { ...judged, proxyHealth: lastProxyHealth(gslb, proxies, facts) };
+  const lastHealth = lastProxyHealth(gslb, proxies, facts);
+  const explained = new Set<string>();
+  for (const { host, dataPlane } of reference.servers) {
+    // A host that no listener accepts stays down when the proxy recovers.
+    if (dataPlane === undefined) continue;
+    if (dataPlane.ports.some(({ isUnknown }) => isUnknown) || lastHealth(host).outage !== undefined)
+      explained.add(host);
+  }
+  return { ...judged, downByProxy: explained };
 }
 
 /** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */
@@ -136,30 +141,33 @@ function lastProxyHealth(
   gslb: Gslb,
   listed: readonly GslbProxy[] | undefined,
   { reads, exposed, lastKnown }: AddressFacts,
-): ProxyHealth {
+): (host: string) => ProxyHealth {
   const known = new Set(listed?.slice(0, proxiesMax).map(({ service }) => service));
-  if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return {};
-  // Behind several Gateways, a host knows only the addresses that it publishes, so a withdrawn one could not return.
-  if (exposed.hosts !== undefined) return {};
+  if (known.size === 0 || isAnnotationTrue(gslb, ignoreDataPlaneAnnotation)) return () => ({});
   const outageOf = oncePerServices((atAddress) => {
     // The name that an address was resolved from is no longer known.
     const services =
       atAddress.length > 0
         ? atAddress.filter(({ metadata }) => known.has(objectKey(metadata)))
         : [...known].flatMap((key) => reads.proxyService(key) ?? []).filter(hasLoadBalancerName);
-    const proxies = services.map((service) => ({ service, ports: service.spec?.ports ?? [] }));
-    return proxyOutage(proxies, reads);
+    return proxyOutage(withAllPorts(services), reads);
   });
-  const judgeAddresses = (): ProxyHealth => {
-    const addresses = addressesInUse(exposed, lastKnown);
+  const judgeAddresses = (own: ExposedOutcome): ProxyHealth => {
+    // A host that falls back to the addresses that it publishes is not judged, because a withdrawn one could not return.
+    const addresses = addressesInUse(own, own === exposed ? lastKnown : []);
     const down = new Map<string, string>();
     for (const ip of addresses) {
-      const why = outageOf(servicesAt(loadBalancerAt(ip, exposed), reads));
+      const why = outageOf(servicesAt(loadBalancerAt(ip, own), reads));
       if (why !== undefined) down.set(ip, why);
     }
     return proxyHealth(addresses, down);
   };
-  return reads.cost.inOneStep(judgeAddresses, () => ({}));
+  const outcomes = new Set(exposed.hosts?.values() ?? [exposed]);
+  const verdicts = reads.cost.inOneStep(
+    () => new Map(Array.from(outcomes, (own) => [own, judgeAddresses(own)])),
+    () => undefined,
+  );
+  return (host) => verdicts?.get(exposed.hosts?.get(host) ?? exposed) ?? {};
 }
 
 function hasLoadBalancerName({ status }: Service): boolean {

@@ -1,7 +1,9 @@
+import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
-import { noTargets } from "../../names/address-family.ts";
+import { noTargets, splitFamilies } from "../../names/address-family.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
+import { addressesMax } from "../../resources/status-limits.ts";
 import { groupBy } from "../../text/group-by.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
@@ -24,22 +26,49 @@ export function hostAddresses(
   resolved: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome {
-  return resolved.reads.cost.inOneStep(
+  const exposed = resolved.reads.cost.inOneStep(
     () => addressesByGateway(gslb, resolved, sources),
     ({ message }) =>
-      lastOfEachHost(
+      unknownForEachHost(
         gslb,
         resolved,
         `${objectSource} ${message}; annotate the Gslb with ${exposedAddressesAnnotation}`,
       ),
   );
+  return withLastOfEachHost(exposed, gslb, resolved);
 }
 
-/** Without targets, a host keeps what it last published. The status would give it the addresses of all Gateways. */
-function lastOfEachHost({ status }: Gslb, { outcome }: ResolvedReference, problem?: string): ExposedOutcome {
-  const servers = outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
+/** Without targets, a host keeps what it last published. `status.loadBalancer` has the addresses of all Gateways. */
+function unknownForEachHost(gslb: Gslb, resolved: ResolvedReference, problem?: string): ExposedOutcome {
   const unknown = { source: objectSource, ...(problem && { problem }) };
-  return { ...unknown, hosts: new Map(servers.map(({ host = "" }) => [host, unknown])) };
+  return { ...unknown, hosts: new Map(hostsOf(gslb, resolved).map((host) => [host, unknown])) };
+}
+
+/** Replaces unknown addresses with those that the status lists for each host, if it does. */
+function withLastOfEachHost(
+  exposed: ExposedOutcome,
+  gslb: Gslb,
+  resolved: ResolvedReference,
+): ExposedOutcome {
+  const listed = gslb.status?.servers?.filter(({ exposedIps }) => exposedIps !== undefined) ?? [];
+  if (listed.length === 0 || exposed.targets !== undefined) return exposed;
+  const lastByHost = new Map(listed.map(({ host, exposedIps }) => [host, exposedIps]));
+  // Hosts with equal addresses share an outcome, so that their proxies are checked once.
+  const outcomes = new Map<ExposedOutcome, Map<string, ExposedOutcome>>();
+  const outcomeOf = (host: string): ExposedOutcome => {
+    const own = exposed.hosts?.get(host) ?? exposed;
+    const last = lastByHost.get(host)?.slice(0, 2 * addressesMax);
+    if (own.targets !== undefined || last === undefined) return own;
+    const byAddresses = getOrInsert(outcomes, own, () => new Map<string, ExposedOutcome>());
+    return getOrInsert(byAddresses, last.join(), () => ({ ...own, targets: splitFamilies(last).targets }));
+  };
+  return { ...exposed, hosts: new Map(hostsOf(gslb, resolved).map((host) => [host, outcomeOf(host)])) };
+}
+
+function hostsOf({ status }: Gslb, { outcome }: ResolvedReference): readonly string[] {
+  return (outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? [])).map(
+    ({ host = "" }) => host,
+  );
 }
 
 function addressesByGateway(
@@ -51,7 +80,7 @@ function addressesByGateway(
   const isConfigured = hasConfiguredAddresses(gslb, sources.override);
   if (outcome.kind !== "resolved")
     return !isConfigured && objectAddresses().isMixed === true
-      ? lastOfEachHost(gslb, resolved)
+      ? unknownForEachHost(gslb, resolved)
       : exposedAddresses(gslb, { ...sources, objectAddresses });
   const configured = isConfigured ? exposedAddresses(gslb, { ...sources, objectAddresses }) : undefined;
 

@@ -118,6 +118,20 @@ export function absenceOf(found: NotFound): string | undefined {
   return found.is === "missing" && found.why.reason === "NotFound" ? found.why.message : undefined;
 }
 
+/** The problem of a Gateway that the cache budget omits, if it does. */
+export function ignoredGatewayProblem(found: Found<unknown>): ReferenceProblem | undefined {
+  if (found.is !== "missing" || found.isIgnored !== true) return undefined;
+  return { reason: "KindUnreadable", message: found.why.message };
+}
+
+/** The hosts that an ignored Gateway is taken to accept. Any other might never reach a backend. */
+export function lastAcceptedHosts({ status }: Gslb, { cost }: RecordedReads): readonly string[] {
+  cost.spend(8 * (status?.servers?.length ?? 0), "combinations of hosts and Gateways");
+  return (status?.servers ?? []).flatMap(({ host = "", services = [] }) =>
+    host !== "" && (services.length > 0 || status?.serviceHealth[host] === "Healthy") ? host : [],
+  );
+}
+
 export function addressesFrom(entries: readonly LoadBalancerIngress[] | undefined): ObjectAddresses {
   return { entries: entries ?? [], isUnknown: false, problems: [] };
 }

@@ -1,9 +1,11 @@
+import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import type { Listener, ListenerOwner, ParentReference, Route } from "../../../resources/gateway-api.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import type { NotFound } from "../../find-object.ts";
+import { ignoredFrontend } from "../../proxies.ts";
 import { conditionText, failedCondition, listenerFailure } from "./gateway-status.ts";
 import { gatewayState, listenerProxy } from "./gateways.ts";
-import { absenceOf, type Frontend } from "../reference-kind.ts";
+import { absenceOf, ignoredGatewayProblem, lastAcceptedHosts, type Frontend } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { itemCost } from "../../resolution-cost.ts";
 import { routeFault, type RouteFault } from "./route-faults.ts";
@@ -15,10 +17,12 @@ export interface Attachment {
   readonly refusal: string | undefined;
   /** What the parent's controller reports about rules that it cannot serve. */
   readonly fault: RouteFault | undefined;
-  /** The listeners that the route attaches to. A parent whose listeners are unknown has one for every host. */
+  /** The listeners that the route attaches to. A parent that cannot be read has one for every host that it may accept. */
   readonly listeners: readonly { readonly hostname?: string | undefined; readonly frontend: Frontend }[];
   /** Why the parent cannot be read. */
   readonly notFound?: NotFound | undefined;
+  /** Set if the cache budget omits the parent or its Gateway. */
+  readonly ignored?: ReferenceProblem | undefined;
 }
 
 export interface RouteContext {
@@ -44,17 +48,17 @@ export function attachmentOf(
   const refusal = refusalOf(parent, route);
   const fault = routeFault(parent, route, reads);
   const found = listenerOwnerOf(parent, route, reads);
-  if (found.is !== "found")
-    return {
-      name,
-      refusal,
-      fault,
-      notFound: found,
-      listeners: [{ frontend: { gateway: name, outage: absenceOf(found) } }],
-    };
+  const gateway = gatewayOf(parent, route, reads);
+  const ignored = ignoredGatewayProblem(gateway);
+  const lastFrontend = ignored && ignoredFrontend(name, gslb, reads);
+  if (found.is !== "found") {
+    const listeners = lastFrontend
+      ? lastAcceptedHosts(gslb, reads).map((hostname) => ({ hostname, frontend: lastFrontend }))
+      : [{ frontend: { gateway: name, outage: absenceOf(found) } }];
+    return { name, refusal, fault, notFound: found, ignored, listeners };
+  }
 
   const owner = found.object;
-  const gateway = gatewayOf(parent, route, reads);
   const state = gateway.is === "found" ? gatewayState(gateway.object) : { outage: absenceOf(gateway) };
   const set = parent.kind === "ListenerSet" ? owner : undefined;
   const unattached = set && failedCondition(set, "Accepted");
@@ -72,7 +76,7 @@ export function attachmentOf(
     const failure = listenerFailure(owner, listener.name);
     const failed = failure && `listener ${listener.name} of ${name} is not ready: ${conditionText(failure)}`;
     const proxy =
-      gateway.is === "found" ? listenerProxy(gateway.object, listener, { name, gslb, reads }) : {};
+      gateway.is === "found" ? listenerProxy(gateway.object, listener, { name, gslb, reads }) : lastFrontend;
     return { hostname: listener.hostname, frontend: { ...proxy, ...frontend, outage: outage ?? failed } };
   });
   const isDisallowed = selected.length > 0 && allowed.length === 0 && !isAccepted;
@@ -87,6 +91,7 @@ export function attachmentOf(
         : undefined),
     listeners: (owner.spec?.listeners ?? []).length === 0 ? [{ frontend }] : listeners,
     notFound: gateway.is === "pending" ? gateway : undefined,
+    ignored,
   };
 }
 

@@ -133,6 +133,8 @@ function attachmentProblems(
     const message = `${route.kind} ${key} is not accepted by any parent: ${joinMessages(attachments.map(({ refusal }) => refusal ?? ""))}`;
     return [{ reason: "RouteNotAccepted", message }];
   }
+  const ignored = accepting.flatMap((each) => each.ignored ?? []);
+  if (ignored.length > 0) return ignored;
   if (unserved.length === 0 || !accepting.some(isServing)) return [];
   const names = accepting.map(({ name }) => name).join(", ");
   const message = `${route.kind} ${key} has no listener on ${names} that matches ${truncatedList(unserved)}; correct the route's hostnames, sectionName or port, or the listeners`;

@@ -2,6 +2,7 @@ import { objectKey } from "@meridian/kube";
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
+import type { Gslb } from "../../../resources/gslb.ts";
 import { virtualServiceObjects, type IstioServer, type VirtualService } from "../../../resources/istio.ts";
 import type { Steps } from "../../../tasks/steps.ts";
 import { truncatedList } from "../../../text/phrases.ts";
@@ -18,6 +19,8 @@ import { ServerHosts, type ServerHost } from "./server-hosts.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
 import {
   absenceOf,
+  ignoredGatewayProblem,
+  lastAcceptedHosts,
   mergeAddresses,
   addressProblem,
   routed,
@@ -27,13 +30,14 @@ import {
   type ReferenceKind,
   type Routing,
 } from "../reference-kind.ts";
+import { ignoredFrontend } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.ts";
 
 /** An Istio VirtualService: its hosts are served by the Gateways that it is bound to. */
 export const virtualServiceKind: ReferenceKind = {
   objects: virtualServiceObjects,
-  routing: (object, _gslb, reads) => virtualServiceRouting(object, reads),
+  routing: virtualServiceRouting,
   objectAddresses(object, { reads, gateways = boundGateways(object, reads) }) {
     if (gateways.length === 0)
       return addressProblem(
@@ -56,6 +60,8 @@ interface Binding extends Pick<Traffic, "gateway" | "workload"> {
   /** The entries that the VirtualService may use, and that may accept a host. */
   readonly candidates: (host: string) => readonly ServerHost[];
   readonly frontendOf: (server: IstioServer) => Frontend;
+  /** Set if the cache budget omits the Gateway. */
+  readonly ignored?: ReferenceProblem;
 }
 
 const hostsAndServers = "combinations of hosts and Gateway servers";
@@ -69,7 +75,11 @@ const meshBinding: Binding = {
   frontendOf: () => ({}),
 };
 
-function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Steps<Routing> {
+function* virtualServiceRouting(
+  virtualService: VirtualService,
+  gslb: Gslb,
+  reads: RecordedReads,
+): Steps<Routing> {
   const { cost } = reads;
   cost.setHostCount(virtualService.spec?.hosts?.length ?? 0);
   yield;
@@ -77,7 +87,7 @@ function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedR
   const gateways = boundGateways(virtualService, reads);
   const bindings = gateways.length === 0 ? [meshBinding] : [];
   for (const gateway of gateways) {
-    const binding = bindingOf(gateway, virtualService, reads);
+    const binding = bindingOf(gateway, virtualService, { gslb, reads });
     if (binding === "pending") return { is: "pending" };
     bindings.push(binding);
     yield;
@@ -88,6 +98,8 @@ function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedR
     cost.spend(8 * textCost(problem.message), "errors");
     problems.set(problem.message, problem);
   };
+  const ignored = bindings.flatMap((binding) => binding.ignored ?? []);
+  ignored.forEach(report);
   const routes = new IstioRoutes(virtualService, delegateFinder(virtualService, reads, report), cost);
   const hosts: HostRouting[] = [];
   for (const host of virtualService.spec?.hosts ?? []) {
@@ -101,10 +113,11 @@ function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedR
       yield;
     }
     if (hosts.length > countBefore) continue;
-    report({
-      reason: "NoMatchingListenerHostname",
-      message: `no server of Gateway ${truncatedList(gateways, 10)} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
-    });
+    if (ignored.length === 0)
+      report({
+        reason: "NoMatchingListenerHostname",
+        message: `no server of Gateway ${truncatedList(gateways, 10)} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
+      });
     hosts.push({ host, backends: [] });
     yield;
   }
@@ -114,10 +127,17 @@ function* virtualServiceRouting(virtualService: VirtualService, reads: RecordedR
 function bindingOf(
   gateway: string,
   virtualService: VirtualService,
-  reads: RecordedReads,
+  { gslb, reads }: { readonly gslb: Gslb; readonly reads: RecordedReads },
 ): Binding | "pending" {
   const found = findGateway(gateway, virtualService, reads);
   if (found.is === "pending") return "pending";
+  const ignored = ignoredGatewayProblem(found);
+  if (ignored !== undefined) {
+    const frontend = ignoredFrontend(gateway, gslb, reads);
+    const hosts = ServerHosts.of([{ hosts: lastAcceptedHosts(gslb, reads) }]);
+    const candidates: Binding["candidates"] = (host) => hosts.candidates(host, ["*"]);
+    return { ...meshBinding, gateway, ignored, candidates, frontendOf: () => frontend };
+  }
   if (found.is === "missing")
     return { ...meshBinding, gateway, frontendOf: () => ({ gateway, outage: absenceOf(found) }) };
 

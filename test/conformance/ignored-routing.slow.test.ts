@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import type { ResourceType } from "@meridian/kube";
+import { ClusterFixture, foreignType } from "./cluster-fixture.ts";
+import { createBackends, createProxy, hostOf, refTo } from "./routing-helpers.ts";
+
+// Tests the hosts of a route with two Gateways, while the cache budget ignores the route or the Gateways.
+
+interface Api {
+  readonly gateway: ResourceType;
+  readonly route: ResourceType;
+  readonly gatewaySpec: (name: string) => object;
+  readonly routeSpec: (labels: readonly string[]) => object;
+}
+
+/** Each Gateway has a proxy of its name, and accepts only the host of its name. */
+const addresses = { left: "192.0.2.1", right: "192.0.2.2" };
+const names = Object.keys(addresses);
+const [left, right] = Object.values(addresses).map((ip) => `data ${ip}`);
+
+const apis: readonly Api[] = [
+  {
+    gateway: foreignType("gateway.networking.k8s.io", "v1", "Gateway"),
+    route: foreignType("gateway.networking.k8s.io", "v1", "HTTPRoute"),
+    gatewaySpec: (name) => ({ listeners: [{ name, port: 80, protocol: "HTTP", hostname: hostOf(name) }] }),
+    routeSpec: (labels) => ({
+      hostnames: labels.map(hostOf),
+      parentRefs: names.map((name) => ({ name })),
+      rules: [{ backendRefs: [{ name: "up", port: 80 }] }],
+    }),
+  },
+  {
+    gateway: foreignType("networking.istio.io", "v1", "Gateway"),
+    route: foreignType("networking.istio.io", "v1", "VirtualService"),
+    gatewaySpec: (name) => ({
+      selector: { proxy: name },
+      servers: [{ port: { number: 80, protocol: "HTTP" }, hosts: [hostOf(name)] }],
+    }),
+    routeSpec: (labels) => ({
+      hosts: labels.map(hostOf),
+      gateways: names,
+      http: [{ route: [{ destination: { host: "up" } }] }],
+    }),
+  },
+];
+
+async function open(t: TestContext, api: Api, { labels = names, annotations = {} } = {}) {
+  const fixture = await ClusterFixture.open({ MERIDIAN_BUDGET_CACHE_MIB: "1" });
+  t.after(() => fixture.close());
+  for (const type of [api.gateway, api.route]) await fixture.define(type);
+  await createBackends(fixture);
+  for (const [name, ip] of Object.entries(addresses)) {
+    await createProxy(fixture, name, { ip });
+    await fixture.create(api.gateway, name, { spec: api.gatewaySpec(name) });
+    await fixture.patchStatus(api.gateway, name, { addresses: [{ value: ip }] });
+  }
+  await fixture.create(api.route, "app", { spec: api.routeSpec(labels) });
+  await fixture.gslb("app", refTo(api.route, "app"), { annotations });
+  await fixture.settle();
+  return {
+    fixture,
+    /** Makes objects too large for the caches. Dense JSON costs more than its size. */
+    async ignore(objects: readonly string[]) {
+      const metadata = { annotations: { padding: ",".repeat(100_000) } };
+      for (const name of objects)
+        await fixture.patch(name === "app" ? api.route : api.gateway, name, { metadata });
+      await fixture.settle(15_000);
+      assert.equal(await fixture.condition("app", "ResolvedRefs"), "False KindUnreadable");
+    },
+    async answers(hosts = names) {
+      await fixture.settle();
+      const answers: string[] = [];
+      for (const label of hosts) answers.push(await fixture.dig(hostOf(label)));
+      return answers;
+    },
+  };
+}
+
+for (const api of apis) {
+  const { kind } = api.route;
+
+  for (const ignored of [["app"], ["left"], ["left", "right"]])
+    test(`${kind}: hosts keep their own addresses and follow their health while ${ignored.join(" and ")} is ignored`, async (t) => {
+      const { fixture, ignore, answers } = await open(t, api);
+      await ignore(ignored);
+      assert.deepEqual(await answers(), [left, right]);
+      for (const [service, expected] of [
+        ["up", ["nodata", "nodata"]],
+        ["left", ["nodata", right]],
+        ["right", [left, "nodata"]],
+      ] as const) {
+        await fixture.setReady(service, false);
+        assert.deepEqual(await answers(), expected, `${service} is down`);
+        await fixture.restart();
+        await fixture.settle(15_000);
+        assert.deepEqual(await answers(), expected, `${service} is down after a restart`);
+        await fixture.setReady(service, true);
+        assert.deepEqual(await answers(), [left, right], `${service} has recovered`);
+      }
+    });
+
+  test(`${kind}: an ignored Gateway accepts no further hosts, and the route can still withdraw one`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api, { labels: [...names, "other"] });
+    await ignore(["left"]);
+    assert.deepEqual(await answers([...names, "other"]), [left, right, "nodata"]);
+    await fixture.patch(api.route, "app", { spec: api.routeSpec(["right"]) });
+    assert.deepEqual(await answers(), ["nxdomain", right]);
+  });
+
+  test(`${kind}: a wildcard keeps only the hosts that its ignored Gateways accepted`, async (t) => {
+    const { ignore, answers } = await open(t, api, { labels: ["*"] });
+    await ignore(names);
+    assert.deepEqual(await answers([...names, "other"]), [left, right, "nxdomain"]);
+  });
+
+  test(`${kind}: a listed address follows the proxy of an ignored Gateway, as behind NAT`, async (t) => {
+    const annotations = { "k8gb.io/exposed-ip-addresses": "192.0.2.9" };
+    const { fixture, ignore, answers } = await open(t, api, { labels: ["left"], annotations });
+    await ignore(["left"]);
+    for (const isReady of [false, true]) {
+      await fixture.setReady("left", isReady);
+      assert.deepEqual(await answers(["left"]), [isReady ? "data 192.0.2.9" : "nodata"]);
+    }
+  });
+}
