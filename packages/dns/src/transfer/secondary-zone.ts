@@ -227,6 +227,8 @@ export class SecondaryZone implements AsyncDisposable {
       this.#problem = undefined;
       for (const perPrimary of [this.#oversized, this.#notified, this.#notifyHandledMs]) perPrimary.clear();
       this.refresh();
+      const isRetryable = this.#loadRetry !== undefined && this.#options.copyFolder === this.#saver.folder;
+      if (isRetryable && this.#at === "empty" && !this.#isClosed) await this.#loadCopy();
       while (this.#options.copyFolder !== this.#saver.folder) {
         this.#loadRetry = undefined;
         if (this.#at === "empty") await this.#loadCopy();
@@ -247,11 +249,12 @@ export class SecondaryZone implements AsyncDisposable {
       // The refresh sets the next time, unless `refresh` is called meanwhile.
       this.#dueMs = Infinity;
       try {
-        if (this.#at === "empty" && now >= (this.#loadRetry?.retryAtMs ?? Infinity)) await this.#loadCopy();
         await this.#check([
           ...notifiers,
           ...this.#options.primaries.filter((primary) => !notifiers.includes(primary)),
         ]);
+        // The primaries come first, because a transfer would have to fit beside the saved copy.
+        if (this.#at === "empty" && now >= (this.#loadRetry?.retryAtMs ?? Infinity)) await this.#loadCopy();
         await this.#compactor.compactIfSparse(clock, this.#memory);
       } catch (error) {
         if (signal.aborted) return;

@@ -160,6 +160,26 @@ for (const [trigger, withinMs] of [
     assert.equal(logs.filter(({ message }) => message.startsWith("failed to load")).length, 1);
   });
 
+test("a saved copy that did not fit is not loaded while a primary answers, because both might not fit", async () => {
+  const { sim, logs, open } = setup();
+  await primaryNode(sim, 2, makeZone(10));
+  await primaryNode(sim, 3, makeZone(11));
+  await open([at(2)], { copyFolder: "zones" });
+  await sim.run({ untilMs: 1_000 });
+  let limitBytes = 0;
+  const memory = new TransferMemory({ limitBytes: () => limitBytes, remedy: "" });
+  const secondary = await open([at(3)], { copyFolder: "zones", memory });
+  await sim.run({ untilMs: 2_000 });
+  limitBytes = 2 ** 20;
+  secondary.refresh();
+  await sim.run({ untilMs: 900_000 });
+  assert.equal(secondary.state.serial, 11);
+  assert.deepEqual(
+    logs.filter(({ message }) => message.startsWith("loaded the secondary zone from disk")),
+    [],
+  );
+});
+
 test("a saved copy that did not fit never replaces a transferred version", async () => {
   const { sim, node, open } = setup();
   const { disk } = node.runtime;

@@ -76,7 +76,7 @@ export function zoneLimits(
 ): ZoneLimits {
   const { limitBytes, collector } = memory;
   const limitText = `the memory limit of ${Math.round(limitBytes / mebibyte)} MiB`;
-  // Workers that would not even fit must be unused by the datapath.
+  // The estimate for workers is capped at a quarter of the limit, because the datapath may start none of them.
   const freeBytes = limitBytes - baseBytes - Math.min(workers * listen.length * workerBytes, limitBytes / 4);
   const startBytes = (count: number, zones: number): number => {
     const { first, further, perZone } = workerStartBytes;
