@@ -24,7 +24,7 @@ export function peerProblems(clusters: readonly ClusterFacts[]): readonly Proble
     (published?.zones ?? [])
       .flatMap(({ peers }) => peers)
       .flatMap((peer) =>
-        [linkFault(peer), authenticationFault(peer)].flatMap((fault) =>
+        [linkFault(peer), transferFault(peer), authenticationFault(peer)].flatMap((fault) =>
           fault === undefined ? [] : [{ ...fault, from: name, to: peer.geoTag }],
         ),
       ),
@@ -53,21 +53,29 @@ export function witnessProblems(clusters: readonly ClusterFacts[]): readonly Pro
 }
 
 function linkFault(peer: PeerLinkState): PeerFault | undefined {
-  const { geoTag, servers, reachability, reason: cause, via, transferFailure } = peer;
+  const { geoTag, servers, reachability, reason: cause, via } = peer;
   if (reachability === "unreachable") {
     const remedy =
       servers.length === 0 ? `Check the glue record of ${geoTag} in the parent zone.` : networkRemedy;
     return { severity: "error", reason: "PeerUnreachable", text: `cannot reach ${geoTag}`, cause, remedy };
   }
-  if (via !== undefined)
-    return warning(
-      "PeerRelayed",
-      `can reach ${geoTag} only through ${via}`,
-      "Check the network path between the two clusters, for UDP and TCP.",
-    );
-  if (transferFailure === undefined) return undefined;
+  if (via === undefined) return undefined;
+  return warning(
+    "PeerRelayed",
+    `can reach ${geoTag} only through ${via}`,
+    "Check the network path between the two clusters, for UDP and TCP.",
+  );
+}
+
+function transferFault({
+  geoTag,
+  reachability,
+  transferFailure,
+  oversized,
+}: PeerLinkState): PeerFault | undefined {
+  if (transferFailure === undefined || reachability === "unreachable") return undefined;
   const text = `cannot transfer zones from ${geoTag}: ${transferFailure}`;
-  if (peer.oversized === true)
+  if (oversized === true)
     return warning(
       "PeerTooLarge",
       `${text}; ${oversizedPeerEffect}`,
