@@ -39,6 +39,8 @@ export interface MonitorState {
   readonly relayGrace?: GracePeriod | undefined;
   /** From the last relayed contact. Read it with `forwarderOf`. */
   readonly forwarder?: Forwarder | undefined;
+  /** The last serial that was polled through a forwarder, and when to poll it again. */
+  readonly forwardedPoll?: { readonly serial: number; readonly repeatAtMs: number } | undefined;
   /** The peer was declared dead, and neither it nor another cluster has shown since that it is alive. */
   readonly isDeclaredDead: boolean;
   readonly last?: LastResponse;

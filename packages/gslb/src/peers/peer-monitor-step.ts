@@ -41,7 +41,7 @@ export type MonitorEffect =
   | { readonly do: "prefer server"; readonly server: Endpoint }
   | { readonly do: "declare dead"; readonly reason: string }
   | { readonly do: "follow serial"; readonly serial: number }
-  | { readonly do: "poll through relay"; readonly serial: number }
+  | { readonly do: "outdate poll"; readonly serial: number }
   | { readonly do: "use relayed view"; readonly contact: RelayedContact }
   | { readonly do: "log restart"; readonly windowSeconds: number }
   | {
@@ -77,6 +77,8 @@ export interface MonitorStep {
 const announcementGapMs = 10_000;
 /** How much longer a grace period lasts if it would end during a stall, so that whatever renews it can be read first. */
 const afterStallMs = 500;
+/** How far a replica of the peer may lag behind the one whose serial a relay reports. */
+const replicaLagMs = 1_500;
 const graceEndings = {
   restartWindow: "its restart window has ended",
   relayGrace: "no other cluster reaches it",
@@ -249,9 +251,29 @@ function afterRelayedContact(step: MonitorStep, contact: RelayedContact, facts: 
   // If the peer has not answered for two polls either, the link is cut.
   if (facts.atMs - (step.state.lastHeardAtMs ?? -Infinity) > 2 * facts.periodMs)
     step = markLinkDown(step, facts);
-  if (forwarder !== undefined) return next(step, {}, { do: "poll through relay", serial: forwarder.serial });
+  if (forwarder !== undefined) return pollThroughRelay(step, forwarder.serial, facts);
   // While the peer is only suspect, its view still counts as direct.
   return isDown || isUnresponsive(step.state) ? next(step, {}, { do: "use relayed view", contact }) : step;
+}
+
+/** Polls each reported serial twice. A lagging replica of the peer can answer the first poll, and no NOTIFY reveals that. */
+function pollThroughRelay(
+  step: MonitorStep,
+  serial: number,
+  { atMs, reachability }: MonitorFacts,
+): MonitorStep {
+  if (!isReachable(reachability)) return next(step, { forwardedPoll: undefined }, { do: "refresh" });
+  const last = step.state.forwardedPoll;
+  const follow = { do: "follow serial", serial } as const;
+  if (last?.serial !== serial)
+    return next(step, { forwardedPoll: { serial, repeatAtMs: atMs + replicaLagMs } }, follow);
+  if (atMs < last.repeatAtMs) return step;
+  return next(
+    step,
+    { forwardedPoll: { serial, repeatAtMs: Infinity } },
+    { do: "outdate poll", serial },
+    follow,
+  );
 }
 
 /** Starts or renews a grace period on another cluster's report, which also revokes a verdict. */

@@ -27,7 +27,7 @@ import {
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import { orderedServers, relayOf } from "./peer-session-state.ts";
 import { afterAttempt, afterWait, type Repeats } from "./query-repeats.ts";
-import { isReachable, isUnreachable } from "./reachability.ts";
+import { isUnreachable } from "./reachability.ts";
 import { queryThrough } from "./relay/forwarded-query.ts";
 import { RelayClient, type Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
@@ -37,7 +37,7 @@ import type { ViewFetcher } from "./view-fetcher.ts";
 
 interface Fetching {
   readonly checker: Pick<SerialChecker, "canTransfer" | "isKeyed" | "isChecking">;
-  readonly fetcher: Pick<ViewFetcher, "refresh" | "recheck" | "checkSoon">;
+  readonly fetcher: Pick<ViewFetcher, "refresh" | "recheck" | "checkSoon" | "onNotifiedSerial">;
 }
 
 interface Parts extends Fetching {
@@ -108,6 +108,7 @@ export class PeerMonitor {
     return isUnresponsive(this.#state) && !this.isForwarding;
   }
 
+  /** True already while the peer is suspect, unlike `PeerSessionState.forwardedVia`. */
   get isForwarding(): boolean {
     return forwarderOf(this.#state) !== undefined;
   }
@@ -169,6 +170,7 @@ export class PeerMonitor {
   /** Sends one of the session's queries, and repeats it as query-repeats.ts decides. An answer counts as a sign of life. */
   async query(question: DnsQueryOptions): Promise<Verdict> {
     let repeats: Repeats = { losses: 0, stalls: 0 };
+    let declinedMs = 0;
     while (true) {
       const sent = { question, sentAtMs: this.#clock.monotonicMs(), wasInGrace: isInGrace(this.#state) };
       const forwarder = forwarderOf(this.#state);
@@ -176,7 +178,10 @@ export class PeerMonitor {
         ? this.#queryOnce(question)
         : queryThrough(forwarder, question, this.#parts.dnsClient));
       if (verdict === "declined") {
+        if (declinedMs >= this.#context.options.periodMs)
+          return { state: "unreachable", reason: `${forwarder!.geoTag} does not forward the query` };
         await this.#clock.sleep(this.#parts.heartbeatMs, question.signal);
+        if (forwarder!.reachesUntilMs > sent.sentAtMs) declinedMs += this.#parts.heartbeatMs;
         continue;
       }
       let decision = afterAttempt(
@@ -258,9 +263,8 @@ export class PeerMonitor {
         return this.#refresh.trigger();
       case "recheck":
         return this.#parts.fetcher.recheck();
-      case "poll through relay":
-        if (!isReachable(state().reachability)) return this.#refresh.trigger();
-        return this.#perform({ do: "follow serial", serial: effect.serial }, atMs);
+      case "outdate poll":
+        return this.#parts.fetcher.onNotifiedSerial(effect.serial);
       case "follow serial": {
         const isKnown = effect.serial === transfer.view.serial || effect.serial === state().polledSerial;
         return followsSerial && !isKnown ? this.#parts.fetcher.checkSoon() : undefined;

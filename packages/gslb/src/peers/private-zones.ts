@@ -10,6 +10,7 @@ import {
 } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { peerKeyName } from "../keys/peer-key.ts";
+import { localTargetsLabel } from "../names/zone-names.ts";
 
 export interface PrivateZones {
   /** What the first label of each zone's origin starts with: an underscore, and then lowercase text. */
@@ -66,17 +67,27 @@ export function servePrivateZones(
   }
 
   return (request) => {
-    const isOwn = request.key === peerKeyName && hasLabelWithPrefix(request.message, labelPrefix);
+    const isOwn = request.key === peerKeyName && isInPrivateZone(request.message, labelPrefix);
     return isOwn ? answer(request) : undefined;
   };
 }
 
-/** Searches the name in a query's question. Every signed query passes through here, so the message is not parsed. */
-function hasLabelWithPrefix(query: Uint8Array, prefix: string): boolean {
+function isInPrivateZone(query: Uint8Array, labelPrefix: string): boolean {
+  const at = labelOffset(query, labelPrefix);
+  if (at === undefined || at === headerOctets) return at !== undefined;
+  // A peer also signs its queries for a host, which may have such a label.
+  return (
+    labelOffset(query, "localtargets-") !== headerOctets &&
+    labelOffset(query, localTargetsLabel) === undefined
+  );
+}
+
+/** Finds the first label with a prefix in a query's question. Every signed query passes through here, so the message is not parsed. */
+function labelOffset(query: Uint8Array, prefix: string): number | undefined {
   for (let at = headerOctets; (query[at] ?? 0) > 0; at += query[at]! + 1) {
     if (query[at + 1] !== prefix.charCodeAt(0)) continue;
     const start = query.subarray(at + 1, at + 1 + prefix.length);
-    if (String.fromCharCode(...start).toLowerCase() === prefix) return true;
+    if (String.fromCharCode(...start).toLowerCase() === prefix) return at;
   }
-  return false;
+  return undefined;
 }

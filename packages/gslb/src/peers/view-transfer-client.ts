@@ -102,7 +102,7 @@ export class ViewTransfer {
   #stuck: { readonly serial: number; readonly sinceMs: number } | undefined;
   #failure: string | undefined;
   #oversized: Oversized | undefined;
-  /** The same for relayed transfers. */
+  /** The last relayed transfer, if it was too large. */
   #relayedOversized: (Oversized & { readonly result: TransferResult }) | undefined;
   #isRetrying = false;
   #notifiedSerial: number | undefined;
@@ -264,10 +264,7 @@ export class ViewTransfer {
     return { ...(await signed), ...(await unsigned) };
   }
 
-  /**
-   * Updates the view from another cluster's copy, which has the peer's own serials. It does not affect `failure` or
-   * `isAuthenticated`, which describe the direct path.
-   */
+  /** Updates the view from another cluster's copy, which has the peer's own serials. */
   async syncRelayed({ serial, ...source }: RelayedSource, signal: AbortSignal): Promise<TransferResult> {
     const request = this.#requestFor(serial);
     if (request === undefined) return { change: undefined, isBehind: false };
@@ -275,6 +272,8 @@ export class ViewTransfer {
     const result = await this.#transferFrom({ ...source, ...request }, signal);
     this.#relayedOversized =
       "isTooLarge" in result ? { ...this.#attempted(this.#relayedOversized, serial), result } : undefined;
+    if (!("failure" in result) && result.change !== undefined && this.#failure !== undefined)
+      this.#clearFailure();
     return result;
   }
 
@@ -422,14 +421,16 @@ export class ViewTransfer {
         if ("isTooLarge" in result) {
           this.#oversized = this.#attempted(before, serial);
           if (before === undefined) this.#setFailure(result.failure);
-        } else if (!("failure" in result) && !(result.isBehind && this.#lacks(serial))) {
-          this.#oversized = undefined;
-          this.#setFailure(undefined);
-        }
+        } else if (!("failure" in result) && !(result.isBehind && this.#lacks(serial))) this.#clearFailure();
       } finally {
         this.#isRetrying = false;
       }
     });
+  }
+
+  #clearFailure(): void {
+    this.#oversized = undefined;
+    this.#setFailure(undefined);
   }
 
   #setFailure(failure: string | undefined): void {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseMessage } from "@meridian/dns";
-import { hostNames, zoneName } from "../../testdata/peer-harness.ts";
-import { RelayFleet } from "../../testdata/relay-fleet.ts";
+import { composeMessage, parseMessage } from "@meridian/dns";
+import { fleetKey, hostNames, PeerReplica, periodMs, zoneName } from "../../testdata/peer-harness.ts";
+import { appHost, RelayFleet } from "../../testdata/relay-fleet.ts";
 import { PeerMemory } from "../peer-memory.ts";
+import { relayOrigin } from "./relay-protocol.ts";
 
 const three = ["eu", "us", "za"];
 const four = [...three, "cz"];
@@ -63,6 +64,7 @@ test("a peer is queried through a relay that TCP does not reach, until transfers
   authority.onSignedQuery = intercept;
   await fleet.advance(2_000);
   assert.equal(fleet.session("eu", "us").contact.mode, "copy");
+  assert.equal(fleet.session("eu", "us").transferFailure, undefined);
   assert.deepEqual(changes, ["fresh 192.0.2.20"]);
 });
 
@@ -243,4 +245,107 @@ test("forwarding causes no failover with 5 % loss, 300 ms round trips and 1 s pa
     await fleet.advance(5_130);
   }
   assert.deepEqual(changes, []);
+});
+
+test("only a relay that has the zone reports `age`, without which 0.2.0 tries another relay", async () => {
+  const fleet = await forwarded(four, ["eu", "za"]);
+  const { dnsClient } = fleet.at("eu");
+  for (const [relay, field] of [
+    ["za", /^"polled-age=/],
+    ["cz", /^"age=/],
+  ] as const) {
+    const servers = [{ address: fleet.at(relay).address, port: 53 }];
+    const query = {
+      name: relayOrigin("us", zoneName),
+      type: "SOA",
+      servers,
+      key: fleetKey(),
+      deadlineMs: 1_000,
+    };
+    const verdict = await fleet.simulation.complete(dnsClient.query(query));
+    assert.ok(verdict.state === "answered");
+    assert.match(verdict.additional.find(({ type }) => type === "TXT")!.data, field);
+  }
+});
+
+test("hosts whose names resemble those of the protocol are followed, directly and through a relay", async () => {
+  const fleet = await forwarded();
+  // The relay has a nested zone that us does not serve yet.
+  const { peers } = fleet.at("za");
+  peers.addZone({ loadBalancedZone: `sub.${zoneName}`, parentZone: "example.com" });
+  peers.setServers(`sub.${zoneName}`, "us", [{ address: fleet.at("us").address, port: 53 }]);
+  const hosts = ["app.sub", "my_localtargets", "a._via-12345678"].map((name) => `${name}.${zoneName}`);
+  for (const host of hosts) fleet.at("eu").peers.addHost(host, 0);
+  for (const target of ["192.0.2.20", "192.0.2.21"]) {
+    for (const host of hosts) fleet.publish("us", [target], host);
+    await fleet.advance(5_000);
+    for (const host of hosts) assert.equal(fleet.seen("eu", "us", host), `fresh ${target}`, host);
+    fleet.simulation.heal();
+    await fleet.advance(5_000);
+  }
+});
+
+test("a host whose queries a relay keeps refusing fails, and does not hold up the others", async () => {
+  const fleet = await forwarded();
+  const refusedHost = manyHosts[0]!;
+  fleet.at("eu").peers.addHost(refusedHost, 0);
+  await fleet.advance(2_000);
+  const { authority } = fleet.at("za").replica;
+  const intercept = authority.onSignedQuery!;
+  authority.onSignedQuery = (request) => {
+    const { id, questions } = parseMessage(request.message);
+    if (!questions[0]!.name.includes(refusedHost)) return intercept(request);
+    return (async function* () {
+      yield composeMessage({ id, questions, response: true, rcode: 5 });
+    })();
+  };
+  for (let change = 1; change <= 150; change++) {
+    fleet.publish("us", [`198.51.100.${change}`]);
+    await fleet.advance(periodMs / 8);
+    assert.equal(fleet.seen("eu", "us"), `fresh 198.51.100.${change}`);
+  }
+  assert.equal(fleet.seen("eu", "us", refusedHost), "unreachable 192.0.2.9");
+});
+
+test("a lagging replica of the relay does not bring back the transferred view", async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    // zb answers half of the queries to za.
+    const fleet = await RelayFleet.open([...three, "zb"], { members: withSmall(["za", "zb"]), seed });
+    resize(fleet, ["192.0.2.9"]);
+    await fleet.advance(5_000);
+    fleet.at("eu").peers.setPeers(zoneName, ["us", "za"]);
+    const replicas = ["za", "zb"].map((tag) => fleet.at(tag).relay.intercept);
+    const random = fleet.simulation.random("lb");
+    fleet.at("za").replica.authority.onSignedQuery = (request) =>
+      replicas[Math.floor(2 * random.float())]!(request);
+    fleet.simulation.partition("eu", "us");
+    await fleet.advance(8_000);
+    const changes = fleet.watch("eu", "us");
+    fleet.simulation.partition("zb", "us");
+    fleet.publish("us", ["192.0.2.20"]);
+    await fleet.advance(1_500);
+    fleet.simulation.heal("zb", "us");
+    await fleet.advance(3_000);
+    assert.deepEqual(changes, ["fresh 192.0.2.20"], `seed ${seed}`);
+  }
+});
+
+test("a change is followed within 3 s although a lagging replica of the peer answers the first poll", async () => {
+  const fleet = await forwarded(three, ["eu", "za"]);
+  const { replica } = fleet.at("us");
+  const lagging = new PeerReplica(replica.node, { key: fleetKey() });
+  lagging.publish(new Map([[appHost, ["192.0.2.2"]]]), replica.serial);
+  const current = replica.authority.requests;
+  replica.authority.requests = {
+    handle: (request) =>
+      (parseMessage(request.message).questions[0]?.type === "SOA"
+        ? current
+        : lagging.authority.requests)!.handle(request),
+  };
+  fleet.publish("us", []);
+  await fleet.advance(1_200);
+  assert.equal(fleet.seen("eu", "us"), "fresh 192.0.2.2");
+  replica.authority.requests = current;
+  await fleet.advance(1_800);
+  assert.equal(fleet.seen("eu", "us"), "empty");
 });

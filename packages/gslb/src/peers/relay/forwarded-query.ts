@@ -1,7 +1,14 @@
-import type { DnsClient, DnsQueryOptions, TsigKey, Verdict } from "@meridian/dns";
+import {
+  isNewerSerial,
+  type DnsClient,
+  type DnsQueryOptions,
+  type TsigKey,
+  type Verdict,
+} from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
-import { canonicalName } from "../../names/dns-name.ts";
-import { renamed } from "./relay-protocol.ts";
+import { canonicalName, isInZone } from "../../names/dns-name.ts";
+import { serialIn } from "../soa-response.ts";
+import { renamed, soaData } from "./relay-protocol.ts";
 
 /** A relay that forwards queries to a peer whose zone cannot be transferred through it. */
 export interface Forwarder {
@@ -12,13 +19,14 @@ export interface Forwarder {
   readonly origin: string;
   /** The key that the relay has authenticated with. */
   readonly key: TsigKey;
-  /** The peer's serial in the relay's last report. */
+  /** The peer's newest serial that a relay has reported. */
   readonly serial: number;
   /** Until when the relay counts as reaching the peer, in monotonic milliseconds. A restarting peer is not reached. */
   readonly reachesUntilMs: number;
 }
 
-const relayLabel = /(?<=^|\.)_via-[\da-f]{8}/;
+/** A host's own labels can look the same. They come before the relay's label in a TXT query, and after it otherwise. */
+const relayLabels = /(?<=^|\.)_via-[\da-f]{8}/g;
 
 /**
  * The name to query a relay for. The first label of the relayed zone replaces `_localtargets`, or the prefix `localtargets-`.
@@ -26,7 +34,7 @@ const relayLabel = /(?<=^|\.)_via-[\da-f]{8}/;
  */
 export function forwardedName(name: string, origin: string): string {
   const label = origin.slice(0, origin.indexOf("."));
-  const isInView = canonicalName(name).endsWith(`_localtargets${origin.slice(label.length)}`);
+  const isInView = isInZone(name, `_localtargets${origin.slice(label.length)}`);
   return isInView ? renamed(name, origin) : `${label}${canonicalName(name).slice(label.length)}`;
 }
 
@@ -39,8 +47,8 @@ export function parseForwardedName(
   forwarded: string,
   type: string,
 ): { readonly name: string; readonly origins: readonly string[] } | undefined {
-  const match = relayLabel.exec(forwarded);
-  if (match === null) return undefined;
+  const match = [...forwarded.matchAll(relayLabels)].at(type === "TXT" ? -1 : 0);
+  if (match === undefined) return undefined;
   const [label] = match;
   const rest = forwarded.slice(match.index + label.length);
   if (type === "TXT")
@@ -57,7 +65,7 @@ export function parseForwardedName(
  * @returns the verdict as if the peer had given it, or `declined` if the relay has not forwarded the query
  */
 export async function queryThrough(
-  { geoTag, server, origin, key }: Forwarder,
+  { geoTag, server, origin, key, serial }: Forwarder,
   question: DnsQueryOptions,
   dnsClient: Pick<DnsClient, "query">,
 ): Promise<Verdict | "declined"> {
@@ -68,6 +76,11 @@ export async function queryThrough(
     return { state: "unreachable", reason: `the query through ${geoTag} failed` };
   // A replica of the relay that runs 0.1.0 has looked the name up in its own zone.
   if (verdict.authoritative) return "declined";
+  // A lagging replica of the relay can report the serial of the transferred view, which must not come back into use.
+  const isLagging = isNewerSerial(serial, serialIn(verdict) ?? serial);
+  const records = isLagging
+    ? verdict.records.map((soa) => ({ ...soa, data: soaData(serial) }))
+    : verdict.records;
   // With the relay's address, the session would transfer the relay's own zone as the peer's.
-  return { ...verdict, server: question.servers[0]! };
+  return { ...verdict, records, server: question.servers[0]! };
 }

@@ -267,7 +267,8 @@ export class RelayClient {
   /** Keeps the forwarder in use until it no longer reaches the peer, and another does. */
   #nextForwarder(report: ReceivedReport, inUse: Forwarder | undefined): Forwarder {
     const { clock, heartbeatMs } = this.#options;
-    const { relay, server, key, serial, sentAtMs, ageMs, restartMs } = report;
+    const { relay, server, key, sentAtMs, ageMs, restartMs } = report;
+    const serial = inUse && isNewerSerial(inUse.serial, report.serial) ? inUse.serial : report.serial;
     const reachesUntilMs = restartMs > 0 ? -Infinity : sentAtMs - ageMs + freshIntervals * heartbeatMs;
     const nowMs = clock.monotonicMs();
     const isKept = inUse !== undefined && (inUse.reachesUntilMs > nowMs || reachesUntilMs <= nowMs);

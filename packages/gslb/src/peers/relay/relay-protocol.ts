@@ -51,14 +51,24 @@ export function withOrigin(transfer: ViewTransferContent, origin: string): ViewT
 /**
  * Encodes a report as the response to an SOA query. An older version looks the name up in the load-balanced zone, where
  * tenants can create TXT records but no SOA, so they cannot forge a report.
+ *
+ * @param hasZone whether the zone can be transferred. If not, `age` gets another name, so that 0.2.0 ignores the report and tries other relays.
  */
-export function reportSections(origin: string, report: RelayReport): Pick<Message, "answers" | "additional"> {
+export function reportSections(
+  origin: string,
+  report: RelayReport,
+  { hasZone = true }: { readonly hasZone?: boolean } = {},
+): Pick<Message, "answers" | "additional"> {
   const owner = { name: origin, class: 1, ttl: 0 };
-  const text = `"age=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
+  const text = `"${hasZone ? "age" : "polled-age"}=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
   return {
-    answers: [{ ...owner, type: "SOA", data: `. . ${report.serial} 0 0 0 0` }],
+    answers: [{ ...owner, type: "SOA", data: soaData(report.serial) }],
     additional: [{ ...owner, type: "TXT", data: report.forwards ? `${text} "forwards=1"` : text }],
   };
+}
+
+export function soaData(serial: number): string {
+  return `. . ${serial} 0 0 0 0`;
 }
 
 /** The inverse of `reportSections`. Any other response, or none, says nothing about the peer. */
@@ -67,12 +77,12 @@ export function reportIn(verdict: Verdict, origin: string): RelayReport | undefi
   const dataOf = (records: typeof verdict.records, type: string): string =>
     records.find((record) => record.type === type && canonicalName(record.name) === origin)?.data ?? "";
   const strings = stringsOf(dataOf(verdict.additional, "TXT"));
-  const valueOf = (key: string): number =>
-    wholeNumber(strings.find((text) => text.startsWith(`${key}=`))?.slice(key.length + 1));
+  const valueOf = (...keys: readonly string[]): number =>
+    wholeNumber(strings.find((text) => keys.includes(text.split("=")[0]!))?.replace(/^.*?=/, ""));
   const serial = wholeNumber(dataOf(verdict.records, "SOA").split(/\s+/)[2]);
   const report = {
     serial,
-    ageMs: valueOf("age"),
+    ageMs: valueOf("age", "polled-age"),
     timeoutMs: valueOf("timeout"),
     restartMs: valueOf("restart"),
   };

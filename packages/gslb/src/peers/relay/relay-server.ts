@@ -69,7 +69,8 @@ export class RelayServer implements Disposable {
         // A zone that is in use but unchanged gets only these queries.
         const held = this.#zones.get(origin);
         if (held !== undefined) held.idleAtMs = Math.max(held.idleAtMs, options.clock.monotonicMs() + idleMs);
-        return report && reportSections(origin, { ...report, forwards: true });
+        const hasZone = this.#sessionWithView(origin) !== undefined;
+        return report && reportSections(origin, { ...report, forwards: true }, { hasZone });
       },
     });
   }
@@ -98,8 +99,10 @@ export class RelayServer implements Disposable {
   async #forward(name: string, type: string, signal: AbortSignal): Promise<ResponseParts | undefined> {
     const target = parseForwardedName(name, type);
     if (target === undefined || this.#forwarded >= forwardedMax) return undefined;
-    const [session] = target.origins.flatMap((origin) => this.#session(origin) ?? []);
-    if (session?.relayReport === undefined) return undefined;
+    const session = target.origins
+      .map((origin) => this.#session(origin))
+      .find((each) => each?.relayReport !== undefined);
+    if (session === undefined) return undefined;
     this.#forwarded += 1;
     const verdict = await session
       .forward({ name: target.name, type, signal })
