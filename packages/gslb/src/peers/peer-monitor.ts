@@ -1,5 +1,6 @@
 import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
+import { getOrInsert } from "@meridian/runtime/internal";
 import { localTargetsZone } from "../names/zone-names.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
 import { maxSilenceMs } from "./liveness.ts";
@@ -26,9 +27,10 @@ import {
 } from "./peer-monitor-step.ts";
 import type { PeerSessionOptions } from "./peer-session-options.ts";
 import { orderedServers, relayOf } from "./peer-session-state.ts";
-import { afterAttempt, afterWait, type Repeats } from "./query-repeats.ts";
+import { afterAttempt, afterWait, type QueryAttempt, type Repeats } from "./query-repeats.ts";
 import { isUnreachable } from "./reachability.ts";
-import { queryThrough } from "./relay/forwarded-query.ts";
+import { queryThrough, type Forwarder } from "./relay/forwarded-query.ts";
+import { QueryWindow } from "./relay/query-window.ts";
 import { RelayClient, type Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
 import type { SerialChecker } from "./serial-checker.ts";
@@ -45,6 +47,11 @@ interface Parts extends Fetching {
   readonly heartbeatMs: number;
 }
 
+interface Attempt extends Pick<QueryAttempt, "sentAtMs" | "wasInGrace"> {
+  readonly forwarder: Forwarder | undefined;
+  readonly verdict: Verdict | "declined";
+}
+
 /**
  * Watches a peer between polls, with heartbeats, and with relays when it stops responding. This class holds the state
  * and the timers, and performs the effects of the transitions in peer-monitor-step.ts.
@@ -58,6 +65,8 @@ export class PeerMonitor {
   /** Limits refreshes to one per second. */
   readonly #refresh: NotifyThrottle;
   readonly #cancelTimer: { [timer in MonitorTimer]?: () => void } = {};
+  /** By the geo tag of the forwarder. */
+  readonly #windows = new Map<string, QueryWindow>();
   #state: MonitorState;
 
   /** @returns `undefined` if heartbeats are disabled */
@@ -164,7 +173,10 @@ export class PeerMonitor {
     const { servers = [] } = this.#context.state();
     if (needsRelay(this.#state) && servers.length > 0 && this.#parts.checker.canTransfer)
       this.#relayClient.start({ isSuspected: this.#state.liveness.status !== "unknown" });
-    else this.#relayClient.stop();
+    else {
+      this.#relayClient.stop();
+      this.#windows.clear();
+    }
   }
 
   /** Sends one of the session's queries, and repeats it as query-repeats.ts decides. An answer counts as a sign of life. */
@@ -172,11 +184,7 @@ export class PeerMonitor {
     let repeats: Repeats = { losses: 0, stalls: 0 };
     let declinedMs = 0;
     while (true) {
-      const sent = { question, sentAtMs: this.#clock.monotonicMs(), wasInGrace: isInGrace(this.#state) };
-      const forwarder = forwarderOf(this.#state);
-      const verdict = await (forwarder === undefined
-        ? this.#queryOnce(question)
-        : queryThrough(forwarder, question, this.#parts.dnsClient));
+      const { verdict, forwarder, ...sent } = await this.#attemptInTurn(question);
       if (verdict === "declined") {
         if (declinedMs >= this.#context.options.periodMs)
           return { state: "unreachable", reason: `${forwarder!.geoTag} does not forward the query` };
@@ -186,7 +194,7 @@ export class PeerMonitor {
       }
       let decision = afterAttempt(
         this.#state,
-        { ...sent, verdict, endedAtMs: this.#clock.monotonicMs() },
+        { ...sent, question, verdict, endedAtMs: this.#clock.monotonicMs() },
         repeats,
       );
       if (decision.do === "wait") {
@@ -197,6 +205,27 @@ export class PeerMonitor {
       if (decision.do !== "repeat") return verdict;
       repeats = decision.repeats;
     }
+  }
+
+  /** Waits for room in the forwarder's window. The relay answers SOA queries itself, so they need none. */
+  async #attemptInTurn(question: DnsQueryOptions): Promise<Attempt> {
+    const via = forwarderOf(this.#state)?.geoTag;
+    if (via === undefined || question.type === "SOA") return this.#attempt(question);
+    const attempt = await getOrInsert(this.#windows, via, () => new QueryWindow(this.#clock)).run(
+      async () => (forwarderOf(this.#state)?.geoTag === via ? this.#attempt(question) : undefined),
+      (result) =>
+        result !== undefined && result.verdict !== "declined" && result.verdict.state === "answered",
+    );
+    return attempt ?? this.#attemptInTurn(question);
+  }
+
+  async #attempt(question: DnsQueryOptions): Promise<Attempt> {
+    const forwarder = forwarderOf(this.#state);
+    const sent = { forwarder, sentAtMs: this.#clock.monotonicMs(), wasInGrace: isInGrace(this.#state) };
+    const verdict = await (forwarder === undefined
+      ? this.#queryOnce(question)
+      : queryThrough(forwarder, question, this.#parts.dnsClient));
+    return { ...sent, verdict };
   }
 
   async #queryOnce(question: DnsQueryOptions): Promise<Verdict> {

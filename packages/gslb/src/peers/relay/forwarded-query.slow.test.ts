@@ -349,3 +349,28 @@ test("a change is followed within 3 s although a lagging replica of the peer ans
   await fleet.advance(1_800);
   assert.equal(fleet.seen("eu", "us"), "empty");
 });
+
+test("a relay that is short of CPU slows the polls down, and causes no failover", async () => {
+  const fleet = await forwarded(three, ["eu", "za"]);
+  for (const host of manyHosts) fleet.at("eu").peers.addHost(host, 0);
+  await fleet.advance(10_000);
+  const { authority, node } = fleet.at("za").replica;
+  const { clock } = node.runtime;
+  const intercept = authority.onSignedQuery!;
+  let busyUntilMs = 0;
+  authority.onSignedQuery = (request) => {
+    const responses = intercept(request);
+    if (responses === undefined) return undefined;
+    // Requests wait in one queue, and each takes 20 ms.
+    busyUntilMs = Math.max(busyUntilMs, clock.monotonicMs()) + 20;
+    const waitMs = busyUntilMs - clock.monotonicMs();
+    return (async function* () {
+      await clock.sleep(waitMs);
+      yield* responses;
+    })();
+  };
+  const changes = fleet.watch("eu", "us");
+  fleet.publish("us", ["192.0.2.20"]);
+  await fleet.advance(120_000);
+  assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+});
