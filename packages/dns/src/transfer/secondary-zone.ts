@@ -553,7 +553,8 @@ export class SecondaryZone implements AsyncDisposable {
       }
     } catch (error) {
       this.#loadRetry = this.#nextRetry(before);
-      if (before === undefined) this.#log.warn("failed to load the secondary zone from disk", { error });
+      if (before === undefined)
+        this.#log.warn("failed to load the secondary zone from disk", { error: (error as Error).message });
     } finally {
       this.#memory?.release();
     }

@@ -43,13 +43,16 @@ export class ZoneCopy {
 
   /**
    * Streams the zone's records to `take`, SOA first, yielding to the event loop. Returns the time of the last refresh
-   * in milliseconds since the epoch. If it returns `undefined`, discard the records.
+   * in milliseconds since the epoch, or `undefined` if there is no copy.
    *
    * @param onChunk called after each part of the file, which is never in memory as a whole
-   * @throws if the disk cannot be read, or `onChunk` throws
+   * @throws if the disk cannot be read, the copy is corrupt, or `onChunk` throws. Discard the records then.
    */
   async read(take: TakeRecord, onChunk: () => void): Promise<number | undefined> {
     await using file = await openFileReader(this.#disk, `${this.#path}.axfr`);
+    if (file.sizeBytes === 0) return undefined;
+    const corrupt = (): DnsError =>
+      new DnsError("BadZone", `${this.#path}.axfr is truncated or corrupt; the next transfer replaces it`);
     const reader = new TransferReader({
       origin: nameFromText(this.#origin),
       haveSerial: undefined,
@@ -59,17 +62,16 @@ export class ZoneCopy {
     const slices = new WorkSlices(this.#clock);
     const [frames, pool] = [new FrameReader(), new BytePool()];
     for (let at = 0, isWhole = false; !isWhole; at += chunkBytes) {
-      if (at >= file.sizeBytes) return undefined;
+      if (at >= file.sizeBytes) throw corrupt();
       const chunk = await file.read(at, chunkBytes);
       try {
         for (const frame of frames.read(chunk)) {
-          if (typeof frame === "string") return undefined;
+          if (typeof frame === "string") throw corrupt();
           isWhole = reader.read(readTransferMessage(frame, pool).records, frame.length)?.kind === "whole";
           if (isWhole) break;
         }
       } catch (error) {
-        if (error instanceof DnsError && error.code === "TooLarge") throw error;
-        return undefined;
+        throw error instanceof DnsError && error.code === "TooLarge" ? error : corrupt();
       }
       onChunk();
       await slices.pause();

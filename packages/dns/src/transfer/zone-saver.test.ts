@@ -200,8 +200,8 @@ test("a saved copy that did not fit never replaces a transferred version", async
   assert.equal(secondary.state.serial, 11);
 });
 
-test("a corrupt saved copy is ignored", async () => {
-  const { sim, node, open } = setup();
+test("a corrupt saved copy is ignored, with a warning", async () => {
+  const { sim, node, logs, open } = setup();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
   const first = await open([at(2)], { copyFolder: "zones" });
@@ -218,6 +218,11 @@ test("a corrupt saved copy is ignored", async () => {
     assert.equal(next.state.at, "empty");
     await sim.complete(next[Symbol.asyncDispose]());
   }
+  // An empty file counts as missing.
+  assert.equal(
+    logs.filter((line) => /p\.test\.axfr is truncated or corrupt/.test(JSON.stringify(line))).length,
+    2,
+  );
 });
 
 test("setting the clock back does not extend the life of a saved copy beyond one expire time", async () => {
