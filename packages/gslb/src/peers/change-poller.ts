@@ -75,10 +75,13 @@ export class ChangePoller {
 
   /** `undefined` if the query fails, or the peer's version has no list. */
   async #queryEntries(signal: AbortSignal): Promise<readonly string[] | undefined> {
-    const { zone, dnsClient, deadlineMs } = this.#context.options;
+    const { options, state } = this.#context;
+    const { zone, deadlineMs } = options;
+    // A direct query is not repeated, because the list is read again soon.
+    const { dnsClient } = state().forwardedVia === undefined ? options : this.#context;
     const name = liveName(changesLabel, zone);
     if (name.length > nameLengthMax) return undefined;
-    const servers = orderedServers(this.#context.state());
+    const servers = orderedServers(state());
     const key = this.#context.transfer.sharedKey;
     const verdict = await dnsClient.query({ name, type: "TXT", servers, deadlineMs, key, signal });
     const record =

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { composeMessage, parseMessage } from "@meridian/dns";
+import { LiveZone } from "../../publish/live-zone.ts";
 import { fleetKey, hostNames, PeerReplica, periodMs, zoneName } from "../../testdata/peer-harness.ts";
 import { appHost, RelayFleet } from "../../testdata/relay-fleet.ts";
 import { PeerMemory } from "../peer-memory.ts";
@@ -373,4 +374,19 @@ test("a relay that is short of CPU slows the polls down, and causes no failover"
   fleet.publish("us", ["192.0.2.20"]);
   await fleet.advance(120_000);
   assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+});
+
+test("a host in the peer's recent changes does not wait for a poll of all hosts", async () => {
+  const fleet = await forwarded(three, ["eu", "za"], { delayMs: { min: 40, max: 50 } });
+  for (const host of manyHosts) fleet.at("eu").peers.addHost(host, 0);
+  const live = new LiveZone(zoneName, "ns.example.com");
+  live.open(fleet.at("us").replica.authority);
+  await fleet.advance(20_000);
+  for (const host of [manyHosts[499]!, manyHosts[250]!, manyHosts[0]!]) {
+    fleet.publish("us", [], host);
+    live.addChange({ host, namespace: "shop", at: fleet.simulation.nowMs });
+    await fleet.advance(2_500);
+    assert.equal(fleet.seen("eu", "us", host), "empty", host);
+    await fleet.advance(20_000);
+  }
 });
