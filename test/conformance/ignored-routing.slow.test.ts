@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { gslbType } from "@meridian/gslb";
 import type { ResourceType } from "@meridian/kube";
 import { ClusterFixture, foreignType } from "./cluster-fixture.ts";
 import { createBackends, createProxy, hostOf, refTo } from "./routing-helpers.ts";
@@ -123,3 +124,37 @@ for (const api of apis) {
     }
   });
 }
+
+test("the routes of a kind stop counting once no Gslb reads it, as after a restart", async (t) => {
+  const [api] = apis;
+  const { fixture, ignore, answers } = await open(t, api!);
+  const refused = () => fixture.cluster.operator.readings.budgets!.get("cache")!.refused.length;
+  await ignore(["app"]);
+  await fixture.settle(300_000);
+  assert.deepEqual([refused(), await answers()], [1, [left, right]]);
+  await fixture.remove(gslbType, "app");
+  await fixture.settle(90_000);
+  assert.equal(refused(), 0);
+  await fixture.patch(api!.route, "app", { metadata: { annotations: null } });
+  await fixture.gslb("app", refTo(api!.route, "app"));
+  assert.deepEqual(await answers(), [left, right]);
+});
+
+test("a kind keeps counting while its objects leave no room for the Gslb that reads it", async (t) => {
+  const [api] = apis;
+  const { fixture } = await open(t, api!);
+  await fixture.remove(gslbType, "app");
+  await fixture.create(api!.route, "new", { spec: { parentRefs: [{ name: "missing" }] } });
+  await fixture.gslb("new", refTo(api!.route, "new"));
+  await fixture.settle();
+  // They are small enough to take precedence over a Gslb without hosts.
+  const annotations = { padding: ",".repeat(3_000) };
+  for (let index = 0; index < 25; index++)
+    await fixture.create(api!.gateway, `other${index}`, { annotations });
+  await fixture.settle(20_000);
+  const reports = () => fixture.logged.filter(({ message }) => message.includes("cache budget"));
+  const before = reports();
+  assert.match(JSON.stringify(before), /Gslb default\/new is ignored/);
+  await fixture.settle(600_000);
+  assert.deepEqual(reports(), before);
+});

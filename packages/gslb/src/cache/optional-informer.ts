@@ -24,6 +24,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
+  /** A scope of its own, which `stop` aborts. */
   readonly tasks: TaskScope;
   readonly budget?: CacheBudget | undefined;
   readonly onState: () => void;
@@ -91,6 +92,11 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     this.#next = run;
     if (this.#state.is === "absent") this.#setState({ is: "waiting" });
     void run.informer.synced.then(() => this.#promote(run));
+  }
+
+  /** Stops for good, without events for the handlers. */
+  stop(): void {
+    this.#options.tasks.abort(new Error("no Gslb reads the kind"));
   }
 
   /** Reports that the kind cannot be listed. A cache that has already synced keeps serving its last known contents. */

@@ -37,6 +37,8 @@ export class OptionalInformers {
   readonly #options: OptionalInformersOptions;
   readonly #crds: Informer<CustomResourceDefinition>;
   readonly #informers = new Map<string, OptionalInformer>();
+  /** The kinds that were requested since the last `stopUnused`. */
+  readonly #requested = new Set<string>();
   readonly #listeners: ((kind: ObjectKind) => void)[] = [];
   readonly #watchers: ((kind: ObjectKind, change: ObjectPair) => void)[] = [];
   /** True once the API server has denied a request for the CRDs. */
@@ -81,10 +83,12 @@ export class OptionalInformers {
   /** Returns the informer for a kind, and starts it in a microtask if it is new. Add handlers synchronously. */
   of<T extends KubeObject>(kind: ObjectKind<T>): OptionalInformer<T> {
     const name = kindName(kind);
+    this.#requested.add(name);
     const present = this.#informers.get(name);
     if (present !== undefined) return present as OptionalInformer<T>;
     const informer = new OptionalInformer<T>(this.#runtime, kind, {
       ...this.#options,
+      tasks: this.#options.tasks.child(),
       onState: () => {
         for (const listener of this.#listeners) listener(kind);
         for (const resolve of this.#waiting.splice(0)) resolve();
@@ -102,6 +106,16 @@ export class OptionalInformers {
     this.#informers.set(name, informer);
     queueMicrotask(() => this.#selectVersion(informer));
     return informer;
+  }
+
+  /** Stops the informers of other kinds than `used`. A recent request counts as use, because its reconcile may not have finished. */
+  stopUnused(used: ReadonlySet<string>): void {
+    for (const [name, informer] of this.#informers) {
+      if (used.has(name) || this.#requested.has(name)) continue;
+      this.#informers.delete(name);
+      informer.stop();
+    }
+    this.#requested.clear();
   }
 
   onState(listener: (kind: ObjectKind) => void): void {

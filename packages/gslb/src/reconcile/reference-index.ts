@@ -53,6 +53,8 @@ export class ReferenceIndex {
   readonly #byService = new Map<string, Set<string>>();
   readonly #byObject = new Map<string, Set<string>>();
   readonly #byKind = new Map<string, Set<string>>();
+  /** The kinds in entries that were replaced or removed, by Gslb. */
+  readonly #formerKinds = new Map<string, readonly string[]>();
   /** By kind and namespace (empty for all), then by selector text, since many Gslbs share a selector. */
   readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
@@ -97,6 +99,7 @@ export class ReferenceIndex {
     const entry = this.#entries.get(key);
     if (entry === undefined) return;
     this.#entries.delete(key);
+    this.#formerKinds.set(key, [...new Set([...(this.#formerKinds.get(key) ?? []), ...entry.kinds])]);
     for (const service of entry.services) drop(this.#byService, service, key);
     for (const object of entry.objects) drop(this.#byObject, object, key);
     for (const kind of entry.kinds) drop(this.#byKind, kind, key);
@@ -108,6 +111,15 @@ export class ReferenceIndex {
       if (users?.keys.size === 0) bySelector?.delete(formatLabelSelector(selector));
       if (bySelector?.size === 0) this.#bySelection.delete(scope);
     }
+  }
+
+  /** The names of the kinds that Gslbs read, or have read since `forgetFormerKinds`. */
+  kinds(): readonly string[] {
+    return [...this.#byKind.keys(), ...[...this.#formerKinds.values()].flat()];
+  }
+
+  forgetFormerKinds(isKept: (key: string) => boolean): void {
+    for (const key of this.#formerKinds.keys()) if (!isKept(key)) this.#formerKinds.delete(key);
   }
 
   /** Gslbs whose hosts are served by a Service. */

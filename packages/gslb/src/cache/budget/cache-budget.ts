@@ -172,6 +172,11 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     );
   }
 
+  /** Whether any object is omitted, or has not returned yet. */
+  get isOverflowing(): boolean {
+    return this.#reported.size > 0;
+  }
+
   /** The size that the caches may have now. */
   get limitBytes(): number {
     return cacheLimitBytes(this.#options.limits, this.#records);
