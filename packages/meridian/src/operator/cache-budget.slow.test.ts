@@ -383,6 +383,29 @@ test("status reports an error for ignored static records, whichever object of th
   );
 });
 
+test("a namespace's static records take precedence over its Ingresses that another namespace refers to", async () => {
+  const { client, settle, answer, flood } = await open();
+  for (const name of "abcde") {
+    await flood("other", name);
+    const body = { spec: { rules: [{ host: `${name}.${zone}` }] } };
+    await settle(client().patch(ingressType, { namespace: "other", name }, { type: "merge", body }));
+    const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", namespace: "other", name };
+    const spec = { resourceRef, strategy: { type: "roundRobin" } };
+    const gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { namespace: "demo", name }, spec };
+    await settle(client().create(gslbType, gslb));
+  }
+  const labels = { "k8gb.io/dnstype": "local" };
+  await settle(
+    client().create<DnsEndpoint>(dnsEndpointType, {
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata: { namespace: "other", name: "static", labels, annotations: padding },
+      spec: { endpoints: [{ dnsName: `static.${zone}`, recordType: "A", targets: served }] },
+    }),
+  );
+  assert.deepEqual(answer("static"), served);
+});
+
 test("a Gslb's own DNSEndpoint is written again although it is ignored for its size", async () => {
   const { fleet, client, settle, answer, refused } = await open();
   const ref = { namespace: "demo", name: "app" };

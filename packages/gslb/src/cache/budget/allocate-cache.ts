@@ -29,19 +29,21 @@ const tiers = {
   gateway: 1,
   /** Objects that a served Gslb may select, and kinds that need no reference, such as DNSEndpoints. */
   maybeUsed: 2,
+  /** Objects that only the served Gslbs of other namespaces name or may select. Those must not displace what this one needs. */
+  borrowed: 3,
   /** Gslbs without hosts, up to `newGslbShare`. */
-  newGslb: 3,
+  newGslb: 4,
   /** The objects that those Gslbs name. */
-  wanted: 4,
+  wanted: 5,
   /** The objects that they may select. */
-  maybeWanted: 5,
-  unused: 6,
+  maybeWanted: 6,
+  unused: 7,
   /** Gslbs without hosts, beyond `newGslbShare`. */
-  deferred: 7,
+  deferred: 8,
   /** Deleted Gslbs that serve nothing. */
-  deleted: 8,
+  deleted: 9,
   /** The largest objects of `used`, if that tier does not fit. They come last, so that others can use the room that they leave. */
-  oversized: 9,
+  oversized: 10,
 };
 /** More than any size, and than any creation time in milliseconds. */
 const ranksPerTier = 2 ** 48;
@@ -82,6 +84,8 @@ export interface CacheDemand {
 export interface ServedGslb {
   /** The keys of the Gslb, of the object that it refers to and of its backend and proxy Services. */
   readonly uses: readonly ReferenceKey[];
+  /** The referenced object and backends that are in other namespaces. They are not in `uses`. */
+  readonly borrows?: readonly ReferenceKey[];
   /** The ordinary size of these objects, which the record budget has already counted. */
   readonly creditBytes: number;
   /** What its hosts take of the total budget, without the views of peers, whose number can change. */
@@ -97,10 +101,14 @@ export interface NamespaceDemand {
   readonly creditBytes: number;
 }
 
-/** What the order of a namespace's objects depends on. */
-interface Ranking {
-  /** The keys that served Gslbs use. */
+/** The `uses` and `borrows` of all served Gslbs. */
+export interface UsedKeys {
   readonly used: ReadonlySet<ReferenceKey>;
+  readonly borrowed?: ReadonlySet<ReferenceKey> | undefined;
+}
+
+/** What the order of a namespace's objects depends on. */
+interface Ranking extends UsedKeys {
   /** The keys that Gslbs without hosts refer to, unless those are deferred. */
   readonly wanted?: ReadonlySet<ReferenceKey>;
   /** The smallest object of the tier `used` that does not fit. */
@@ -119,12 +127,11 @@ export interface Cutoff extends Ranking {
  * Divides the cache budget. Each namespace gets its credit, and an equal part of `limitBytes`. What one does not need goes
  * to the others. The result does not depend on the order of the demands, so all replicas cache the same objects.
  *
- * @param used the keys that served Gslbs use
  * @returns the cutoff of each namespace that does not fit
  */
 export function allocateCache(
   namespaces: ReadonlyMap<string, NamespaceDemand>,
-  { limitBytes, used }: { readonly limitBytes: number; readonly used: ReadonlySet<ReferenceKey> },
+  { limitBytes, used, borrowed }: UsedKeys & { readonly limitBytes: number },
 ): ReadonlyMap<string, Cutoff> {
   const shareBytes = fairShare([...namespaces.values()].map(excessBytes), limitBytes);
   const wanted = new Set<ReferenceKey>();
@@ -132,8 +139,10 @@ export function allocateCache(
   for (const [namespace, demand] of namespaces) {
     const fits = excessBytes(demand) <= shareBytes;
     const firstOversized = fits ? undefined : firstOversizedObject(demand, shareBytes, used);
-    const firstDeferred = fits ? undefined : firstDeferredGslb(demand, shareBytes, { used, firstOversized });
-    const ranking = { used, wanted, firstOversized, firstDeferred };
+    const firstDeferred = fits
+      ? undefined
+      : firstDeferredGslb(demand, shareBytes, { used, borrowed, firstOversized });
+    const ranking = { used, borrowed, wanted, firstOversized, firstDeferred };
     for (const gslb of demand.gslbs)
       if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.newGslb)
         for (const key of gslb.wants) wanted.add(key);
@@ -241,8 +250,8 @@ export function reportedDemand(cutoff: Cutoff): CacheDemand {
 }
 
 /** Whether a served Gslb uses the object, or may use it. */
-export function mayBeUsed(demand: CacheDemand, { used }: Cutoff): boolean {
-  return tierOf(demand, { used }) <= tiers.maybeUsed;
+export function mayBeUsed(demand: CacheDemand, { used, borrowed }: Cutoff): boolean {
+  return tierOf(demand, { used, borrowed }) <= tiers.borrowed;
 }
 
 export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
@@ -257,7 +266,8 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
  */
 function rankOf(demand: CacheDemand, ranking: Ranking): number {
   const tier = tierOf(demand, ranking);
-  const isBySize = tier === tiers.used || tier === tiers.wanted || tier === tiers.oversized;
+  const isBySize =
+    tier === tiers.used || tier === tiers.borrowed || tier === tiers.wanted || tier === tiers.oversized;
   return tier * ranksPerTier + (isBySize ? uncreditedBytes(demand) : demand.since);
 }
 
@@ -265,7 +275,10 @@ function uncreditedBytes({ bytes, served }: CacheDemand): number {
   return Math.max(0, bytes - (served?.creditBytes ?? 0));
 }
 
-function tierOf(demand: CacheDemand, { used, wanted, firstOversized, firstDeferred }: Ranking): number {
+function tierOf(
+  demand: CacheDemand,
+  { used, borrowed, wanted, firstOversized, firstDeferred }: Ranking,
+): number {
   const { kind, since, usedAs, selectedAs, served } = demand;
   // A deleted Gslb that serves nothing must not displace an existing object.
   if (served === undefined && demand.isDeleted === true) return tiers.deleted;
@@ -282,6 +295,7 @@ function tierOf(demand: CacheDemand, { used, wanted, firstOversized, firstDeferr
   }
   if (kind === "Gateway" && demand.bytes <= gatewayBytesMax) return tiers.gateway;
   if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
+  if (borrowed?.has(usedAs) === true || selectedAs.some((key) => borrowed?.has(key))) return tiers.borrowed;
   if (wanted?.has(usedAs) === true) return tiers.wanted;
   return selectedAs.some((key) => wanted?.has(key)) ? tiers.maybeWanted : tiers.unused;
 }

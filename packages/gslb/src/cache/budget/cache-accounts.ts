@@ -6,6 +6,7 @@ import {
   type CacheLimits,
   type NamespaceDemand,
   type ReferenceKey,
+  type UsedKeys,
 } from "./allocate-cache.ts";
 
 interface Account {
@@ -73,12 +74,14 @@ export class CacheAccounts {
     );
   }
 
-  /** The keys that served Gslbs use. */
-  usedKeys(): ReadonlySet<ReferenceKey> {
-    const keys = new Set<ReferenceKey>();
+  usedKeys(): UsedKeys {
+    const [used, borrowed] = [new Set<ReferenceKey>(), new Set<ReferenceKey>()];
     for (const { gslbs } of this.#accounts.values())
-      for (const { served } of gslbs) for (const key of served?.uses ?? []) keys.add(key);
-    return keys;
+      for (const { served } of gslbs) {
+        for (const key of served?.uses ?? []) used.add(key);
+        for (const key of served?.borrows ?? []) borrowed.add(key);
+      }
+    return { used, borrowed };
   }
 
   #count(demand: CacheDemand, sign: 1 | -1): void {

@@ -516,7 +516,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const before = this.#cutoffs;
     const limitBytes = this.limitBytes;
     const namespaces = this.#accounts.namespaces();
-    this.#cutoffs = allocateCache(namespaces, { limitBytes, used: this.#accounts.usedKeys() });
+    this.#cutoffs = allocateCache(namespaces, { limitBytes, ...this.#accounts.usedKeys() });
     for (const [namespace, cutoff] of this.#cutoffs)
       for (const demand of namespaces.get(namespace)!.demands)
         if (!isBeforeCutoff(demand, cutoff)) this.#omit(this.#trackedOf(demand), demand.key);

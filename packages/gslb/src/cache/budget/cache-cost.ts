@@ -158,8 +158,16 @@ export function servedBy(gslb: Gslb): ServedGslb | undefined {
   const creditedServices = Math.min(services.size, servers.length);
   const proxies = gslb.status?.proxies?.map(({ service }) => service) ?? [];
   const addressBytes = addressCreditBytes(gslb);
+  const { namespace = "" } = gslb.metadata;
+  const refersToOwn = [undefined, "", namespace].includes(gslb.spec?.resourceRef?.namespace);
+  const isOwn = (key: ReferenceKey): boolean =>
+    typeof key === "string" ? namespaceOf(key) === namespace : refersToOwn;
+  const keys = [...referenceKeys(gslb), ...services];
+  const borrows = keys.filter((key) => !isOwn(key));
   return {
-    uses: [...new Set([objectKey(gslb.metadata), ...referenceKeys(gslb), ...services, ...proxies])],
+    // A proxy is found by its address, so a tenant cannot name any Service as one.
+    uses: [...new Set([objectKey(gslb.metadata), ...keys.filter(isOwn), ...proxies])],
+    ...(borrows.length > 0 && { borrows }),
     creditBytes:
       creditBytes(servers.length + creditedServices) + backendCreditBytes * backends.length + addressBytes,
     // The record budget's charge for an address leaves no room for this credit, so the caches' limit shrinks by as much.
