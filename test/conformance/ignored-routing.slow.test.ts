@@ -61,14 +61,14 @@ async function open(t: TestContext, api: Api, { labels = names, annotations = {}
   return {
     fixture,
     /** Makes objects too large for the caches. Dense JSON costs more than its size. */
-    async ignore(objects: readonly string[]) {
+    ignore: async (objects: readonly string[]) => {
       const metadata = { annotations: { padding: ",".repeat(100_000) } };
       for (const name of objects)
         await fixture.patch(name === "app" ? api.route : api.gateway, name, { metadata });
       await fixture.settle(15_000);
       assert.equal(await fixture.condition("app", "ResolvedRefs"), "False KindUnreadable");
     },
-    async answers(hosts = names) {
+    answers: async (hosts = names) => {
       await fixture.settle();
       const answers: string[] = [];
       for (const label of hosts) answers.push(await fixture.dig(hostOf(label)));

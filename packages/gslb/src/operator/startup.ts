@@ -10,6 +10,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
+import { stopUnusedInformers } from "../reconcile/unused-informers.ts";
 import { renewLease } from "../replicas/renew-lease.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
@@ -231,6 +232,9 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   });
   zones.enqueueAll();
   gslbs.enqueueAll();
+  tasks.start("stop unused informers", (signal) =>
+    stopUnusedInformers({ clock: runtime.clock, cache, index: gslbs.index }, signal),
+  );
   tasks.start("zone delegations", (signal) => zones.controller.run(signal));
   cache.endpoints.addHandler({ onKey: ({ key }) => peerOnlyHosts.touchEndpoint(key) });
   parts.election.start("leader election", (signal) => parts.leadership.run(signal));

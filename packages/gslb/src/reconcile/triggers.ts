@@ -26,13 +26,12 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { FanOut } from "./fan-out.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
-import { stopUnusedInformers } from "./unused-informers.ts";
 
 /** If an object has more readers, they do not count as claimants, because they would displace the likely ones. */
 const claimingReadersMax = 16;
 
 export interface TriggerTargets {
-  readonly clock: Pick<Clock, "after" | "sleep">;
+  readonly clock: Pick<Clock, "after">;
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;
   readonly gslbs: GslbController;
@@ -56,10 +55,6 @@ export function watchCluster(targets: TriggerTargets, restoreZones: () => Promis
   watchBackends(targets, urgent);
   watchReferences(targets, urgent);
   watchZones(targets, restoreZones);
-  const { clock, cache, gslbs, tasks } = targets;
-  tasks.start("stop unused informers", (signal) =>
-    stopUnusedInformers({ clock, cache, index: gslbs.index }, signal),
-  );
 }
 
 /** Calls `changed` for every change after the initial list, including those that the informer merges. */
