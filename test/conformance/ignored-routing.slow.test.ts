@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { gslbType } from "@meridian/gslb";
-import type { ResourceType } from "@meridian/kube";
+import { ingressType, namespaceType, type ResourceType } from "@meridian/kube";
 import { ClusterFixture, foreignType } from "./cluster-fixture.ts";
 import { createBackends, createProxy, hostOf, refTo } from "./routing-helpers.ts";
 
@@ -108,6 +108,24 @@ for (const api of apis) {
     assert.deepEqual(await answers(), ["nxdomain", right]);
   });
 
+  test(`${kind}: an ignored Gateway does not keep the hosts of another one that is deleted`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["left"]);
+    await fixture.remove(api.gateway, "right");
+    assert.deepEqual(await answers(), [left, "nodata"]);
+  });
+
+  test(`${kind}: a host returns to its ignored Gateway when a mistake in the route is undone`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["left"]);
+    for (const mistake of [api.routeSpec(["right"]), { rules: null, http: null }]) {
+      await fixture.patch(api.route, "app", { spec: mistake });
+      assert.notEqual((await answers())[0], left);
+      await fixture.patch(api.route, "app", { spec: api.routeSpec(names) });
+      assert.deepEqual(await answers(), [left, right]);
+    }
+  });
+
   test(`${kind}: a wildcard keeps only the hosts that its ignored Gateways accepted`, async (t) => {
     const { ignore, answers } = await open(t, api, { labels: ["*"] });
     await ignore(names);
@@ -157,4 +175,31 @@ test("a kind keeps counting while its objects leave no room for the Gslb that re
   assert.match(JSON.stringify(before), /Gslb default\/new is ignored/);
   await fixture.settle(600_000);
   assert.deepEqual(reports(), before);
+});
+
+test("a kind stops counting when its only Gslb refers to another kind", async (t) => {
+  const { fixture, ignore } = await open(t, apis[0]!);
+  await ignore(["app"]);
+  await fixture.ingress("app", { [hostOf("left")]: "up" });
+  await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(ingressType, "app") } });
+  await fixture.settle(90_000);
+  assert.deepEqual(fixture.cluster.operator.readings.budgets!.get("cache")!.refused, []);
+});
+
+test("a large route that another namespace refers to leaves room for new Gslbs", async (t) => {
+  const api = apis[0]!;
+  const { fixture, answers } = await open(t, api, { labels: ["left"] });
+  await fixture.create(namespaceType, "tenant");
+  await fixture.create(api.route, "large", { spec: api.routeSpec(["right"]) });
+  await fixture.gslb(
+    "large",
+    { ...refTo(api.route, "large"), namespace: "default" },
+    { namespace: "tenant" },
+  );
+  await fixture.settle();
+  await fixture.patch(api.route, "large", { metadata: { annotations: { padding: ",".repeat(100_000) } } });
+  await fixture.ingress("new", { [hostOf("new")]: "up" });
+  await fixture.gslb("new", refTo(ingressType, "new"));
+  await fixture.settle(30_000);
+  assert.deepEqual(await answers([...names, "new"]), [left, right, left]);
 });

@@ -353,12 +353,6 @@ spec:
                             namespace:
                               type: string
                               description: The namespace of the Service.
-                      exposedIps:
-                        type: array
-                        description: This cluster's addresses for the host. Present only if the hosts
-                          are behind different Gateways.
-                        items:
-                          type: string
                 proxies:
                   type: array
                   description: The Services of the ingress controller or Gateways in front of the
@@ -375,6 +369,29 @@ spec:
                         type: string
                         description: The route's parent that it serves, such as Gateway infra/edge.
                           Absent for an Ingress.
+                gateways:
+                  type: array
+                  description: The Gateways of the route, for use while one of them or the route
+                    cannot be read.
+                  items:
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        type: string
+                        description: The route's parent, such as Gateway infra/edge.
+                      hosts:
+                        type: array
+                        description: The hosts that it accepts. Absent if it accepts all.
+                        items:
+                          type: string
+                      addresses:
+                        type: array
+                        description: Its IP addresses and load balancer names. Absent if they are
+                          unknown, unused or too many.
+                        items:
+                          type: string
                 conditions:
                   type: array
                   description: The current state of the object, with one condition per type.

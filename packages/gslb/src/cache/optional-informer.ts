@@ -82,6 +82,7 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
 
   /** Switches to this API version, or stops the informer if the kind is not served (`undefined`). */
   serve(version: string | undefined): void {
+    if (this.#options.tasks.signal.aborted) return;
     if (version === undefined) return this.#drop();
     if (this.#next !== undefined ? this.#next.version === version : this.#current?.version === version)
       return;

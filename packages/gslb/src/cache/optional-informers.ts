@@ -111,7 +111,7 @@ export class OptionalInformers {
   /** Stops the informers of other kinds than `used`. A recent request counts as use, because its reconcile may not have finished. */
   stopUnused(used: ReadonlySet<string>): void {
     for (const [name, informer] of this.#informers) {
-      if (used.has(name) || this.#requested.has(name)) continue;
+      if (used.has(name) || this.#requested.has(name) || informer.state.is === "waiting") continue;
       this.#informers.delete(name);
       informer.stop();
     }

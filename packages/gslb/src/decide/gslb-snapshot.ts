@@ -113,7 +113,9 @@ export type ReferenceOutcome = Pick<GslbStatus, "overBudgetHosts"> &
         readonly servers: readonly Server[];
         readonly problems?: readonly ReferenceProblem[];
         readonly proxies?: readonly GslbProxy[];
-        /** The hosts whose outage, if they have one, shows in the Services of `status.proxies`. */
+        /** The hosts that each Gateway accepts, whatever the health of its proxy. */
+        readonly gatewayHosts?: ReadonlyMap<string, readonly string[]>;
+        /** The hosts whose outage shows in the Services of `status.proxies`. */
         readonly downByProxy?: ReadonlySet<string>;
         /** Limits of the health check, for the `ResolvedRefs` message. */
         readonly notes?: readonly string[];
@@ -185,6 +187,8 @@ export interface GslbSnapshot {
   readonly isFleetOpen?: boolean;
   readonly reference: ReferenceOutcome;
   readonly exposed: ExposedOutcome;
+  /** For `status.gateways`. */
+  readonly gateways?: GslbStatus["gateways"];
   /** The load-balanced zones. */
   readonly zones: readonly string[];
   /** Returns the `namespace/name` of the Gslb that owns a host, if that is a different Gslb. */

@@ -1,5 +1,5 @@
 import { ownField, type Condition } from "@meridian/kube";
-import { addressesOf, splitFamilies, type FamilyTargets } from "../names/address-family.ts";
+import { splitFamilies, type FamilyTargets } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { addressTest } from "../policy/address-filter.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
@@ -139,10 +139,7 @@ export function* planInSteps(
   yield;
   const healthy = written === undefined ? {} : yield* healthyRecords(written, snapshot);
   const answeredFrom = written && (yield* answeringClusters(hosts, snapshot, policy));
-  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, snapshot, {
-    shared,
-    addresses,
-  });
+  const { serviceHealth, servers: statusServers } = yield* hostStatuses(hosts, snapshot, shared);
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
@@ -154,6 +151,7 @@ export function* planInSteps(
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
     servers: statusServers,
     ...(proxies && { proxies }),
+    ...(snapshot.gateways && { gateways: snapshot.gateways }),
     conditions: withAliases(
       withConditions(kept, conditions, {
         generation: gslb.metadata.generation,
@@ -258,15 +256,9 @@ function keptConditions(
 
 function* hostStatuses(
   hosts: readonly HostPlan[],
-  { reference, exposed }: GslbSnapshot,
-  {
-    shared,
-    addresses,
-  }: { readonly shared: SharedValues; readonly addresses: (host: string) => FamilyTargets },
+  { reference }: GslbSnapshot,
+  shared: SharedValues,
 ): Steps<Required<Pick<GslbStatus, "serviceHealth" | "servers">>> {
-  const hasOwnAddresses =
-    exposed.hosts !== undefined &&
-    (reference.kind === "failed" || reference.servers.some(({ gateways }) => gateways !== undefined));
   const servers: GslbServer[] = [];
   for (const { host, services, outage } of hosts) {
     // Omit the Services unless `status.proxies` shows this outage, or the host would be published once the reference fails.
@@ -276,7 +268,6 @@ function* hostStatuses(
     servers.push({
       host,
       services: shared.of(reachable.map(({ name, namespace }) => ({ name, namespace }))),
-      ...(hasOwnAddresses && { exposedIps: shared.of(addressesOf(addresses(host))) }),
     });
     yield;
   }

@@ -233,7 +233,7 @@ function startControllers(runtime: Runtime, parts: OperatorParts, options: Opera
   zones.enqueueAll();
   gslbs.enqueueAll();
   tasks.start("stop unused informers", (signal) =>
-    stopUnusedInformers({ clock: runtime.clock, cache, index: gslbs.index }, signal),
+    stopUnusedInformers({ clock: runtime.clock, cache, gslbs }, signal),
   );
   tasks.start("zone delegations", (signal) => zones.controller.run(signal));
   cache.endpoints.addHandler({ onKey: ({ key }) => peerOnlyHosts.touchEndpoint(key) });

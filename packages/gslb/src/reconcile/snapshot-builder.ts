@@ -15,8 +15,9 @@ import type { PeerViews } from "../peers/peer-views.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import type { AddressCache } from "../references/addresses/address-cache.ts";
 import { withProxyHealth } from "../references/addresses/address-health.ts";
-import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
+import { exposedAddresses, hasConfiguredAddresses } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
+import { gatewayStatuses } from "../references/gateway-statuses.ts";
 import { probeFacts } from "../references/probe-facts.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import { graceOf } from "../resources/deleted-gslb.ts";
@@ -91,6 +92,11 @@ export class SnapshotBuilder {
       isFleetOpen: sources.isFleetOpen ?? false,
       reference: withProxyHealth(gslb, state.reference, facts),
       exposed,
+      gateways: gatewayStatuses(
+        gslb,
+        { ...resolved, outcome: state.reference },
+        { listsAddresses: !hasConfiguredAddresses(gslb, sources.exposedOverride) },
+      ),
       zones: sources.zones(),
       otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),
       backend: (service) => sources.cache.backend(service),

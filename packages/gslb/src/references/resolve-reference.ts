@@ -16,6 +16,7 @@ import {
   type ObjectAddresses,
   type Routing,
 } from "./kinds/reference-kind.ts";
+import { lastAcceptedHosts } from "./last-gateways.ts";
 import { misplacedAnnotations } from "./misplaced-annotations.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
@@ -80,7 +81,7 @@ export function* resolveInSteps(
       objectAddresses: () =>
         stored === undefined
           ? addressesFrom([])
-          : target.kind.objectAddresses(stored, { reads, ignoresStatus }),
+          : target.kind.objectAddresses(stored, { gslb, reads, ignoresStatus }),
     };
   }
   const found =
@@ -98,7 +99,7 @@ export function* resolveInSteps(
   // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
   const objectAddresses = (gateways?: readonly string[]): ObjectAddresses => {
     try {
-      const addresses = target.kind.objectAddresses(object, { reads, gateways, ignoresStatus });
+      const addresses = target.kind.objectAddresses(object, { gslb, reads, gateways, ignoresStatus });
       reads.cost.spend(16 * addresses.entries.length, "addresses");
       return addresses;
     } catch (error) {
@@ -156,7 +157,10 @@ function* routedOutcome(
   const hosts = grace
     ? routing.hosts.filter(({ host }) => grace.hosts.has(canonicalName(host)))
     : routing.hosts;
-  const { servers, notes, proxies, ...list } = yield* serverList(hosts, gslb, reads);
+  const { servers, notes, proxies, gatewayHosts, ...list } = yield* serverList(hosts, gslb, reads);
+  // What an ignored Gateway accepts must outlast a fault of the route.
+  for (const name of routing.ignoredGateways ?? [])
+    gatewayHosts.set(name, lastAcceptedHosts(gslb, name, reads));
   const problems = [...routing.problems, ...list.problems].slice(0, messagesMax);
   const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {
@@ -164,6 +168,7 @@ function* routedOutcome(
     servers,
     ...(problems.length > 0 && { problems }),
     ...(proxies.length > 0 && { proxies }),
+    ...(gatewayHosts.size > 0 && { gatewayHosts }),
     ...(notes.length > 0 && { notes: notes.slice(0, messagesMax) }),
     ...(warnings.length > 0 && { warnings }),
     ...(routing.isCanary === true && { isCanary: true }),

@@ -23,6 +23,8 @@ export interface ServerList {
   readonly problems: readonly ReferenceProblem[];
   readonly notes: readonly string[];
   readonly proxies: readonly GslbProxy[];
+  /** The hosts that each Gateway accepts. */
+  readonly gatewayHosts: Map<string, readonly string[]>;
 }
 
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
@@ -56,15 +58,20 @@ export function* serverList(
     return frontends.length === 1 ? getOrInsert(states, frontends[0]!, shared) : shared();
   };
   const servers: Server[] = [];
+  const gatewayHosts = new Map<string, string[]>();
   for (const own of hosts.values()) {
     const backends = new Set<Backend>();
     for (const list of new Set(own.map((rule) => rule.backends))) {
       cost.spend(2 * list.length, hostsAndBackends);
       for (const backend of list) backends.add(backend);
     }
-    const state = stateOf(distinct(own.map(({ frontend }) => frontend)));
+    const frontends = distinct(own.map(({ frontend }) => frontend));
+    const state = stateOf(frontends);
     cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
     const host = hostOf(own[0]!);
+    const accepting = frontends.filter(({ outage }) => ignoresStatus || outage === undefined);
+    for (const gateway of distinct(accepting.map((each) => each.gateway)))
+      getOrInsert(gatewayHosts, gateway, (): string[] => []).push(host);
     servers.push({ host, ...(yield* services.of(host, [...backends])), ...state });
     yield;
   }
@@ -77,6 +84,7 @@ export function* serverList(
     problems: [...invalid, ...services.problems],
     notes: services.notes,
     proxies: proxiesOf(rules),
+    gatewayHosts,
   };
 }
 

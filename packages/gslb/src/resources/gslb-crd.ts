@@ -206,9 +206,6 @@ const status: StructuralSchema = {
               },
             },
           },
-          exposedIps: texts(
-            "This cluster's addresses for the host. Present only if the hosts are behind different Gateways.",
-          ),
         },
       },
     },
@@ -222,6 +219,21 @@ const status: StructuralSchema = {
           service: text("The Service, as namespace/name."),
           gateway: text(
             "The route's parent that it serves, such as Gateway infra/edge. Absent for an Ingress.",
+          ),
+        },
+      },
+    },
+    gateways: {
+      type: "array",
+      description: "The Gateways of the route, for use while one of them or the route cannot be read.",
+      items: {
+        type: "object",
+        required: ["name"],
+        properties: {
+          name: text("The route's parent, such as Gateway infra/edge."),
+          hosts: texts("The hosts that it accepts. Absent if it accepts all."),
+          addresses: texts(
+            "Its IP addresses and load balancer names. Absent if they are unknown, unused or too many.",
           ),
         },
       },

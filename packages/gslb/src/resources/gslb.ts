@@ -78,6 +78,7 @@ export interface GslbStatus {
   readonly loadBalancer?: { readonly exposedIps?: readonly string[] };
   readonly servers?: readonly GslbServer[];
   readonly proxies?: readonly GslbProxy[];
+  readonly gateways?: readonly GslbGateway[];
   readonly conditions?: readonly Condition[];
   readonly observedGeneration?: number;
 }
@@ -92,12 +93,20 @@ export interface GslbProxy {
   readonly gateway?: string;
 }
 
+/** A Gateway of the referenced route, recorded so that it is still known while it or the route cannot be read. */
+export interface GslbGateway {
+  /** As in `GslbProxy.gateway`. */
+  readonly name: string;
+  /** The hosts that it accepts. Default: all. */
+  readonly hosts?: readonly string[];
+  /** Its IP addresses and load balancer names. Absent if they are unknown, unused or too many. */
+  readonly addresses?: readonly string[];
+}
+
 /** A host and the Services behind it. */
 export interface GslbServer {
   readonly host?: string;
   readonly services?: readonly { readonly name: string; readonly namespace: string }[];
-  /** This cluster's addresses for the host. Present only if the hosts are behind different Gateways. */
-  readonly exposedIps?: readonly string[];
 }
 
 /**

@@ -8,6 +8,9 @@ export const hostServicesMax = 1_000;
 export const addressesMax = 5_000;
 /** Without it, `status.proxies` would have an entry for each combination of Gateway and Service. */
 export const proxiesMax = 256;
+/** The entries in `status.gateways`, and the addresses in all of them. */
+export const gatewaysMax = 64;
+export const gatewayAddressesMax = 128;
 
 /** The addresses of both families in a status. */
 export function lastAddresses(status: GslbStatus | undefined): readonly string[] {

@@ -17,8 +17,9 @@ const stepShare = 1 / 16;
 /**
  * Gslbs without hosts may take this share of the room that served hosts leave in a namespace, and the rest of them are deferred.
  * If they took it all, the objects that they refer to would never be cached, and none of them would ever be served.
+ * The same share keeps other namespaces from taking all the room for this one's new Gslbs.
  */
-const newGslbShare = 1 / 2;
+const partialShare = 1 / 2;
 /** A larger Gateway has no priority, so that an inflated one displaces no older objects. */
 const gatewayBytesMax = 64 * 1024;
 /** The order in which a namespace's objects are cached. New Gslbs follow all that served hosts may need, so they cost no answer. */
@@ -29,22 +30,25 @@ const tiers = {
   gateway: 1,
   /** Objects that a served Gslb may select, and kinds that need no reference, such as DNSEndpoints. */
   maybeUsed: 2,
-  /** Objects that only the served Gslbs of other namespaces name or may select. Those must not displace what this one needs. */
+  /** Objects that only the served Gslbs of other namespaces name or may select. They get up to `partialShare`. */
   borrowed: 3,
-  /** Gslbs without hosts, up to `newGslbShare`. */
+  /** Gslbs without hosts, up to `partialShare`. */
   newGslb: 4,
   /** The objects that those Gslbs name. */
   wanted: 5,
   /** The objects that they may select. */
   maybeWanted: 6,
-  unused: 7,
-  /** Gslbs without hosts, beyond `newGslbShare`. */
-  deferred: 8,
+  /** The largest objects of `borrowed`, beyond `partialShare`. */
+  lateBorrowed: 7,
+  unused: 8,
+  /** Gslbs without hosts, beyond `partialShare`. */
+  deferred: 9,
   /** Deleted Gslbs that serve nothing. */
-  deleted: 9,
+  deleted: 10,
   /** The largest objects of `used`, if that tier does not fit. They come last, so that others can use the room that they leave. */
-  oversized: 10,
+  oversized: 11,
 };
+const tiersBySize = new Set([tiers.used, tiers.borrowed, tiers.wanted, tiers.lateBorrowed, tiers.oversized]);
 /** More than any size, and than any creation time in milliseconds. */
 const ranksPerTier = 2 ** 48;
 
@@ -113,7 +117,9 @@ interface Ranking extends UsedKeys {
   readonly wanted?: ReadonlySet<ReferenceKey>;
   /** The smallest object of the tier `used` that does not fit. */
   readonly firstOversized?: CacheDemand | undefined;
-  /** The oldest Gslb that does not fit `newGslbShare`. */
+  /** The smallest object of the tier `borrowed` that does not fit `partialShare`. */
+  readonly firstLate?: CacheDemand | undefined;
+  /** The oldest Gslb that does not fit `partialShare`. */
   readonly firstDeferred?: CacheDemand | undefined;
 }
 
@@ -139,10 +145,11 @@ export function allocateCache(
   for (const [namespace, demand] of namespaces) {
     const fits = excessBytes(demand) <= shareBytes;
     const firstOversized = fits ? undefined : firstOversizedObject(demand, shareBytes, used);
-    const firstDeferred = fits
-      ? undefined
-      : firstDeferredGslb(demand, shareBytes, { used, borrowed, firstOversized });
-    const ranking = { used, borrowed, wanted, firstOversized, firstDeferred };
+    const beyondShare = (tier: number, ranking: Ranking): CacheDemand | undefined =>
+      fits ? undefined : firstBeyondShare(demand, { tier, shareBytes }, ranking);
+    const firstLate = beyondShare(tiers.borrowed, { used, borrowed, firstOversized });
+    const firstDeferred = beyondShare(tiers.newGslb, { used, borrowed, firstOversized, firstLate });
+    const ranking = { used, borrowed, wanted, firstOversized, firstLate, firstDeferred };
     for (const gslb of demand.gslbs)
       if (gslb.wants !== undefined && tierOf(gslb, ranking) <= tiers.newGslb)
         for (const key of gslb.wants) wanted.add(key);
@@ -168,16 +175,20 @@ function firstOversizedObject(
   return firstBeyond(needed, creditBytes + shareBytes, ranking);
 }
 
-function firstDeferredGslb(
+/** The first demand of a tier that does not fit `partialShare` of the room that the earlier tiers leave. */
+function firstBeyondShare(
   { demands, gslbs, creditBytes }: NamespaceDemand,
-  shareBytes: number,
+  { tier, shareBytes }: { readonly tier: number; readonly shareBytes: number },
   ranking: Ranking,
 ): CacheDemand | undefined {
-  const newGslbs = [...gslbs].filter((gslb) => tierOf(gslb, ranking) === tiers.newGslb);
-  if (newGslbs.length === 0) return undefined;
+  if (tier === tiers.borrowed && (ranking.borrowed?.size ?? 0) === 0) return undefined;
+  const ofTier = [...(tier === tiers.newGslb ? gslbs : demands)].filter(
+    (each) => tierOf(each, ranking) === tier,
+  );
+  if (ofTier.length === 0) return undefined;
   let freeBytes = creditBytes + shareBytes;
-  for (const demand of demands) if (tierOf(demand, ranking) < tiers.newGslb) freeBytes -= demand.bytes;
-  return firstBeyond(newGslbs, newGslbShare * freeBytes, ranking);
+  for (const demand of demands) if (tierOf(demand, ranking) < tier) freeBytes -= demand.bytes;
+  return firstBeyond(ofTier, partialShare * freeBytes, ranking);
 }
 
 /** The first demand that does not fit. It sorts the distinct ranks and then one rank's demands, which is faster than sorting all. */
@@ -266,9 +277,7 @@ export function isBeforeCutoff(demand: CacheDemand, cutoff: Cutoff): boolean {
  */
 function rankOf(demand: CacheDemand, ranking: Ranking): number {
   const tier = tierOf(demand, ranking);
-  const isBySize =
-    tier === tiers.used || tier === tiers.borrowed || tier === tiers.wanted || tier === tiers.oversized;
-  return tier * ranksPerTier + (isBySize ? uncreditedBytes(demand) : demand.since);
+  return tier * ranksPerTier + (tiersBySize.has(tier) ? uncreditedBytes(demand) : demand.since);
 }
 
 function uncreditedBytes({ bytes, served }: CacheDemand): number {
@@ -277,17 +286,13 @@ function uncreditedBytes({ bytes, served }: CacheDemand): number {
 
 function tierOf(
   demand: CacheDemand,
-  { used, borrowed, wanted, firstOversized, firstDeferred }: Ranking,
+  { used, borrowed, wanted, firstOversized, firstLate, firstDeferred }: Ranking,
 ): number {
   const { kind, since, usedAs, selectedAs, served } = demand;
   // A deleted Gslb that serves nothing must not displace an existing object.
   if (served === undefined && demand.isDeleted === true) return tiers.deleted;
-  if (served !== undefined || used.has(usedAs)) {
-    const fits =
-      firstOversized === undefined ||
-      (uncreditedBytes(demand) - uncreditedBytes(firstOversized) || byKey(demand, firstOversized)) < 0;
-    return fits ? tiers.used : tiers.oversized;
-  }
+  if (served !== undefined || used.has(usedAs))
+    return isSmaller(demand, firstOversized) ? tiers.used : tiers.oversized;
   if (kind === "Gslb") {
     const fits =
       firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;
@@ -295,9 +300,18 @@ function tierOf(
   }
   if (kind === "Gateway" && demand.bytes <= gatewayBytesMax) return tiers.gateway;
   if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
-  if (borrowed?.has(usedAs) === true || selectedAs.some((key) => borrowed?.has(key))) return tiers.borrowed;
+  if (borrowed?.has(usedAs) === true || selectedAs.some((key) => borrowed?.has(key))) {
+    if (isSmaller(demand, firstLate)) return tiers.borrowed;
+    if (wanted?.has(usedAs) !== true) return tiers.lateBorrowed;
+  }
   if (wanted?.has(usedAs) === true) return tiers.wanted;
   return selectedAs.some((key) => wanted?.has(key)) ? tiers.maybeWanted : tiers.unused;
+}
+
+function isSmaller(demand: CacheDemand, limit: CacheDemand | undefined): boolean {
+  return (
+    limit === undefined || (uncreditedBytes(demand) - uncreditedBytes(limit) || byKey(demand, limit)) < 0
+  );
 }
 
 function byKey(a: CacheDemand, b: CacheDemand): number {

@@ -48,14 +48,11 @@ export function withProxyHealth(
   // Prefer the stored list, because k8gb's CRD prunes it.
   const proxies = gslb.status?.servers?.length ? gslb.status.proxies : reference.proxies;
   const lastHealth = lastProxyHealth(gslb, proxies, facts);
-  const explained = new Set<string>();
-  for (const { host, dataPlane } of reference.servers) {
-    // A host that no listener accepts stays down when the proxy recovers.
-    if (dataPlane === undefined) continue;
-    if (dataPlane.ports.some(({ isUnknown }) => isUnknown) || lastHealth(host).outage !== undefined)
-      explained.add(host);
-  }
-  return { ...judged, downByProxy: explained };
+  // A host that no listener accepts has no data plane, and stays down when the proxy recovers.
+  const downByProxy = reference.servers.flatMap(({ host, dataPlane }) =>
+    dataPlane !== undefined && lastHealth(host).outage !== undefined ? host : [],
+  );
+  return { ...judged, downByProxy: new Set(downByProxy) };
 }
 
 /** Judges each address of each host by the Service that carries the host's traffic there, wherever the address comes from. */

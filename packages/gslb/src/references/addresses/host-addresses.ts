@@ -1,10 +1,13 @@
 import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
-import { noTargets, splitFamilies } from "../../names/address-family.ts";
+import { noTargets } from "../../names/address-family.ts";
+import { canonicalName } from "../../names/dns-name.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import { addressesMax } from "../../resources/status-limits.ts";
+import { gatewaysMax } from "../../resources/status-limits.ts";
 import { groupBy } from "../../text/group-by.ts";
+import { addressesFrom, type ObjectAddresses } from "../kinds/reference-kind.ts";
+import { lastAcceptedHosts, lastGatewayAddresses } from "../last-gateways.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
 import {
@@ -26,49 +29,48 @@ export function hostAddresses(
   resolved: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome {
-  const exposed = resolved.reads.cost.inOneStep(
+  return resolved.reads.cost.inOneStep(
     () => addressesByGateway(gslb, resolved, sources),
     ({ message }) =>
-      unknownForEachHost(
+      lastOfEachHost(
         gslb,
         resolved,
         `${objectSource} ${message}; annotate the Gslb with ${exposedAddressesAnnotation}`,
       ),
   );
-  return withLastOfEachHost(exposed, gslb, resolved);
 }
 
-/** Without targets, a host keeps what it last published. `status.loadBalancer` has the addresses of all Gateways. */
-function unknownForEachHost(gslb: Gslb, resolved: ResolvedReference, problem?: string): ExposedOutcome {
+/** Without targets, a host keeps what it last published. The status would give it the addresses of all Gateways. */
+function lastOfEachHost({ status }: Gslb, { outcome }: ResolvedReference, problem?: string): ExposedOutcome {
+  const servers = outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
   const unknown = { source: objectSource, ...(problem && { problem }) };
-  return { ...unknown, hosts: new Map(hostsOf(gslb, resolved).map((host) => [host, unknown])) };
+  return { ...unknown, hosts: new Map(servers.map(({ host = "" }) => [host, unknown])) };
 }
 
-/** Replaces unknown addresses with those that the status lists for each host, if it does. */
-function withLastOfEachHost(
-  exposed: ExposedOutcome,
+/** Gives each host the addresses of its own Gateways in the status. `undefined` unless that lists several, with addresses. */
+function addressesOfLastGateways(
   gslb: Gslb,
-  resolved: ResolvedReference,
-): ExposedOutcome {
-  const listed = gslb.status?.servers?.filter(({ exposedIps }) => exposedIps !== undefined) ?? [];
-  if (listed.length === 0 || exposed.targets !== undefined) return exposed;
-  const lastByHost = new Map(listed.map(({ host, exposedIps }) => [host, exposedIps]));
-  // Hosts with equal addresses share an outcome, so that their proxies are checked once.
-  const outcomes = new Map<ExposedOutcome, Map<string, ExposedOutcome>>();
-  const outcomeOf = (host: string): ExposedOutcome => {
-    const own = exposed.hosts?.get(host) ?? exposed;
-    const last = lastByHost.get(host)?.slice(0, 2 * addressesMax);
-    if (own.targets !== undefined || last === undefined) return own;
-    const byAddresses = getOrInsert(outcomes, own, () => new Map<string, ExposedOutcome>());
-    return getOrInsert(byAddresses, last.join(), () => ({ ...own, targets: splitFamilies(last).targets }));
-  };
-  return { ...exposed, hosts: new Map(hostsOf(gslb, resolved).map((host) => [host, outcomeOf(host)])) };
-}
-
-function hostsOf({ status }: Gslb, { outcome }: ResolvedReference): readonly string[] {
-  return (outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? [])).map(
-    ({ host = "" }) => host,
-  );
+  { reads }: ResolvedReference,
+  sources: HostAddressSources,
+): ExposedOutcome | undefined {
+  const gateways = (gslb.status?.gateways?.slice(0, gatewaysMax) ?? []).map(({ name }) => ({
+    hosts: new Set(lastAcceptedHosts(gslb, name, reads).map(canonicalName)),
+    entries: lastGatewayAddresses(gslb, name),
+  }));
+  if (gateways.length < 2 || gateways.some(({ entries }) => entries === undefined)) return undefined;
+  const outcomes = new Map<string, ExposedOutcome>();
+  const hosts = new Map<string, ExposedOutcome>();
+  for (const { host = "" } of gslb.status?.servers ?? []) {
+    const name = canonicalName(host);
+    const accepts = gateways.map((gateway) => gateway.hosts.has(name));
+    const objectAddresses = (): ObjectAddresses =>
+      addressesFrom(gateways.flatMap(({ entries }, at) => (accepts[at] ? entries! : [])));
+    hosts.set(
+      host,
+      getOrInsert(outcomes, accepts.join(), () => exposedAddresses(gslb, { ...sources, objectAddresses })),
+    );
+  }
+  return { source: objectSource, hosts };
 }
 
 function addressesByGateway(
@@ -78,10 +80,14 @@ function addressesByGateway(
 ): ExposedOutcome {
   const { outcome, objectAddresses } = resolved;
   const isConfigured = hasConfiguredAddresses(gslb, sources.override);
-  if (outcome.kind !== "resolved")
-    return !isConfigured && objectAddresses().isMixed === true
-      ? unknownForEachHost(gslb, resolved)
-      : exposedAddresses(gslb, { ...sources, objectAddresses });
+  if (outcome.kind !== "resolved") {
+    const { isMixed = false, isUnknown = false } = isConfigured ? {} : objectAddresses();
+    const last = isMixed || isUnknown ? addressesOfLastGateways(gslb, resolved, sources) : undefined;
+    return (
+      last ??
+      (isMixed ? lastOfEachHost(gslb, resolved) : exposedAddresses(gslb, { ...sources, objectAddresses }))
+    );
+  }
   const configured = isConfigured ? exposedAddresses(gslb, { ...sources, objectAddresses }) : undefined;
 
   const addressesOf = (server: Server | undefined, last?: readonly string[]): ExposedOutcome => {

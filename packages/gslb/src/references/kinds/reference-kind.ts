@@ -16,6 +16,7 @@ import { joinMessages } from "../../text/short-text.ts";
 import type { Backend } from "../backend.ts";
 import { externalAddresses, hasExternalAddresses } from "../exposed-services.ts";
 import type { Found, NotFound } from "../find-object.ts";
+import { lastGatewayAddresses } from "../last-gateways.ts";
 import type { RecordedReads } from "../reference-source.ts";
 
 /** A load balancer or proxy through which a host's requests enter the cluster. */
@@ -47,6 +48,8 @@ export interface RoutedHosts {
   /** Why a part of the object serves nothing. */
   readonly problems: readonly ReferenceProblem[];
   readonly isCanary?: boolean;
+  /** The Gateways that the cache budget omits. */
+  readonly ignoredGateways?: readonly string[];
 }
 
 export type Routing = RoutedHosts | NotFound;
@@ -64,6 +67,7 @@ export interface ObjectAddresses {
 }
 
 export interface AddressQuery {
+  readonly gslb: Gslb;
   readonly reads: RecordedReads;
   /** Values of `Frontend.gateway`. Default: all Gateways. */
   readonly gateways?: readonly string[] | undefined;
@@ -124,14 +128,6 @@ export function ignoredGatewayProblem(found: Found<unknown>): ReferenceProblem |
   return { reason: "KindUnreadable", message: found.why.message };
 }
 
-/** The hosts that an ignored Gateway is taken to accept. Any other might never reach a backend. */
-export function lastAcceptedHosts({ status }: Gslb, { cost }: RecordedReads): readonly string[] {
-  cost.spend(8 * (status?.servers?.length ?? 0), "combinations of hosts and Gateways");
-  return (status?.servers ?? []).flatMap(({ host = "", services = [] }) =>
-    host !== "" && (services.length > 0 || status?.serviceHealth[host] === "Healthy") ? host : [],
-  );
-}
-
 export function addressesFrom(entries: readonly LoadBalancerIngress[] | undefined): ObjectAddresses {
   return { entries: entries ?? [], isUnknown: false, problems: [] };
 }
@@ -163,6 +159,12 @@ export function addressesOfOnly(
 export function addressesOfMissing(found: NotFound): ObjectAddresses {
   if (found.is === "pending") return { entries: [], isUnknown: true, problems: [] };
   return { entries: [], isUnknown: !found.why.gone, problems: [found.why.message] };
+}
+
+/** Like `addressesOfMissing`, but a Gateway that the cache budget omits has the addresses in the Gslb's status. */
+export function addressesOfMissingGateway(found: NotFound, gslb: Gslb, name: string): ObjectAddresses {
+  const last = ignoredGatewayProblem(found) && lastGatewayAddresses(gslb, name);
+  return last === undefined ? addressesOfMissing(found) : addressesFrom(last);
 }
 
 /** Merges the addresses of several sources, such as the Gateways of one route. */

@@ -9,7 +9,7 @@ import {
   mergeAddresses,
   addressProblem,
   teardownOf,
-  addressesOfMissing,
+  addressesOfMissingGateway,
   type AddressQuery,
   type Frontend,
   type ObjectAddresses,
@@ -43,7 +43,7 @@ export function listenerProxy(
 /** The addresses of the Gateways that a route attaches to. A Gateway that is not programmed contributes none. */
 export function gatewayAddresses(
   route: Route,
-  { reads, gateways, ignoresStatus }: AddressQuery,
+  { gslb, reads, gateways, ignoresStatus }: AddressQuery,
 ): ObjectAddresses {
   const parents = parentsOf(route);
   if (parents.length === 0)
@@ -57,7 +57,7 @@ export function gatewayAddresses(
   return mergeAddresses(
     (serving.length > 0 ? serving : parents).map((parent) => {
       const found = gatewayOf(parent, route, reads);
-      if (found.is !== "found") return addressesOfMissing(found);
+      if (found.is !== "found") return addressesOfMissingGateway(found, gslb, parentName(parent, route));
       const lacking = ignoresStatus ? undefined : notProgrammed(found.object);
       return lacking === undefined ? addressesOf(found.object) : { ...addressesFrom([]), lacking };
     }),

@@ -2,10 +2,11 @@ import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import type { Listener, ListenerOwner, ParentReference, Route } from "../../../resources/gateway-api.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
 import type { NotFound } from "../../find-object.ts";
+import { lastAcceptedHosts } from "../../last-gateways.ts";
 import { ignoredFrontend } from "../../proxies.ts";
 import { conditionText, failedCondition, listenerFailure } from "./gateway-status.ts";
 import { gatewayState, listenerProxy } from "./gateways.ts";
-import { absenceOf, ignoredGatewayProblem, lastAcceptedHosts, type Frontend } from "../reference-kind.ts";
+import { absenceOf, ignoredGatewayProblem, type Frontend } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { itemCost } from "../../resolution-cost.ts";
 import { routeFault, type RouteFault } from "./route-faults.ts";
@@ -53,7 +54,7 @@ export function attachmentOf(
   const lastFrontend = ignored && ignoredFrontend(name, gslb, reads);
   if (found.is !== "found") {
     const listeners = lastFrontend
-      ? lastAcceptedHosts(gslb, reads).map((hostname) => ({ hostname, frontend: lastFrontend }))
+      ? lastAcceptedHosts(gslb, name, reads).map((hostname) => ({ hostname, frontend: lastFrontend }))
       : [{ frontend: { gateway: name, outage: absenceOf(found) } }];
     return { name, refusal, fault, notFound: found, ignored, listeners };
   }

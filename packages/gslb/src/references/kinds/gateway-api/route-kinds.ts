@@ -75,10 +75,11 @@ function* routeRouting(route: Route, hostnames: readonly string[], context: Rout
   const found = routeBackends(route, context.reads);
   if (found.is !== "found") return found;
   const { backends, problems } = found.object;
-  return routed(
+  const routing = routed(
     [...served.map((each) => ({ ...each, backends })), ...unserved.map((host) => ({ host, backends: [] }))],
     [...attachmentProblems(route, attachments, unserved), ...problems, ...faultProblems(attachments)],
   );
+  return { ...routing, ignoredGateways: attachments.flatMap(({ name, ignored }) => (ignored ? name : [])) };
 }
 
 function isServing({ refusal, fault }: Attachment): boolean {

@@ -20,16 +20,16 @@ import { commonIstioHost } from "../listener-hosts.ts";
 import {
   absenceOf,
   ignoredGatewayProblem,
-  lastAcceptedHosts,
   mergeAddresses,
   addressProblem,
   routed,
-  addressesOfMissing,
+  addressesOfMissingGateway,
   type Frontend,
   type HostRouting,
   type ReferenceKind,
   type Routing,
 } from "../reference-kind.ts";
+import { lastAcceptedHosts } from "../../last-gateways.ts";
 import { ignoredFrontend } from "../../proxies.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.ts";
@@ -38,7 +38,7 @@ import { itemCost, textCost, type ResolutionCost } from "../../resolution-cost.t
 export const virtualServiceKind: ReferenceKind = {
   objects: virtualServiceObjects,
   routing: virtualServiceRouting,
-  objectAddresses(object, { reads, gateways = boundGateways(object, reads) }) {
+  objectAddresses(object, { gslb, reads, gateways = boundGateways(object, reads) }) {
     if (gateways.length === 0)
       return addressProblem(
         `VirtualService ${objectKey(object.metadata)} has no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
@@ -47,7 +47,9 @@ export const virtualServiceKind: ReferenceKind = {
       gateways.map((key) => {
         const found = findGateway(key, object, reads);
         const addresses =
-          found.is === "found" ? istioGatewayAddresses(found.object, reads) : addressesOfMissing(found);
+          found.is === "found"
+            ? istioGatewayAddresses(found.object, reads)
+            : addressesOfMissingGateway(found, gslb, key);
         reads.cost.spend(itemCost + addresses.entries.length, "Gateways and addresses");
         return addresses;
       }),
@@ -121,7 +123,8 @@ function* virtualServiceRouting(
     hosts.push({ host, backends: [] });
     yield;
   }
-  return routed(hosts, [...problems.values()]);
+  const ignoredGateways = bindings.flatMap((binding) => (binding.ignored ? binding.gateway : []));
+  return { ...routed(hosts, [...problems.values()]), ignoredGateways };
 }
 
 function bindingOf(
@@ -134,7 +137,7 @@ function bindingOf(
   const ignored = ignoredGatewayProblem(found);
   if (ignored !== undefined) {
     const frontend = ignoredFrontend(gateway, gslb, reads);
-    const hosts = ServerHosts.of([{ hosts: lastAcceptedHosts(gslb, reads) }]);
+    const hosts = ServerHosts.of([{ hosts: lastAcceptedHosts(gslb, gateway, reads) }]);
     const candidates: Binding["candidates"] = (host) => hosts.candidates(host, ["*"]);
     return { ...meshBinding, gateway, ignored, candidates, frontendOf: () => frontend };
   }

@@ -1,0 +1,45 @@
+import { canonicalName } from "../names/dns-name.ts";
+import type { Gslb, GslbGateway } from "../resources/gslb.ts";
+import { gatewayAddressesMax, gatewaysMax } from "../resources/status-limits.ts";
+import type { ResolvedReference } from "./resolve-reference.ts";
+
+/** The cache budget credits a Gslb by its hosts, so the status may repeat each only a few times. */
+const listingsPerHostMax = 4;
+
+/**
+ * The next value of `status.gateways`. `undefined` if there are no Gateways, or it would be too large.
+ *
+ * @param listsAddresses false if the Gslb does not use its Gateways' addresses
+ */
+export function gatewayStatuses(
+  gslb: Gslb,
+  { outcome, reads, objectAddresses }: ResolvedReference,
+  { listsAddresses }: { readonly listsAddresses: boolean },
+): readonly GslbGateway[] | undefined {
+  if (outcome.kind !== "resolved")
+    return outcome.kind === "failed" && outcome.gone
+      ? undefined
+      : gslb.status?.gateways?.slice(0, gatewaysMax);
+  const { gatewayHosts, servers } = outcome;
+  if (gatewayHosts === undefined || gatewayHosts.size > gatewaysMax) return undefined;
+  const current = new Set(servers.map(({ host }) => canonicalName(host)));
+  const gateways = Array.from(gatewayHosts, ([name, accepted]): GslbGateway => {
+    const served = accepted.filter((host) => current.has(canonicalName(host)));
+    if (served.length === current.size) return { name };
+    // A host that has left the route is kept for an ignored Gateway, because it may return. One that the budget refuses is not.
+    return { name, hosts: outcome.overBudgetHosts === undefined ? accepted : served };
+  });
+  const listings = gateways.reduce((sum, { hosts = [] }) => sum + hosts.length, 0);
+  if (listings > listingsPerHostMax * Math.max(current.size, gatewaysMax)) return undefined;
+  if (!listsAddresses) return gateways;
+  const withAddresses = (): readonly GslbGateway[] => {
+    const found = gateways.map(({ name }) => objectAddresses([name]));
+    if (found.reduce((sum, { entries }) => sum + entries.length, 0) > gatewayAddressesMax) return gateways;
+    return gateways.map((gateway, at) => {
+      const { entries, isUnknown } = found[at]!;
+      const addresses = entries.flatMap(({ ip, hostname }) => [ip || [], hostname || []].flat());
+      return isUnknown ? gateway : { ...gateway, addresses };
+    });
+  };
+  return reads.cost.inOneStep(withAddresses, () => gateways);
+}
