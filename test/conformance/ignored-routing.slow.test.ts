@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { gslbType } from "@meridian/gslb";
+import { gslbType, type Gslb } from "@meridian/gslb";
 import { ingressType, namespaceType, type ResourceType } from "@meridian/kube";
 import { ClusterFixture, foreignType } from "./cluster-fixture.ts";
 import { createBackends, createProxy, hostOf, refTo } from "./routing-helpers.ts";
@@ -202,4 +202,25 @@ test("a large route that another namespace refers to leaves room for new Gslbs",
   await fixture.gslb("new", refTo(ingressType, "new"));
   await fixture.settle(30_000);
   assert.deepEqual(await answers([...names, "new"]), [left, right, left]);
+});
+
+test("a host does not get the address of a Gateway whose listener failed before the route was ignored", async (t) => {
+  const api = apis[0]!;
+  const { fixture, ignore, answers } = await open(t, api);
+  const conditions = [{ type: "Programmed", status: "False", reason: "Invalid", message: "" }];
+  await fixture.patchStatus(api.gateway, "right", { listeners: [{ name: "right", conditions }] });
+  assert.deepEqual(await answers(), [left, "nodata"]);
+  await ignore(["app"]);
+  assert.deepEqual(await answers(), [left, "nodata"]);
+});
+
+test("the status does not repeat a long list of a Gateway's addresses", async (t) => {
+  const api = apis[0]!;
+  const { fixture } = await open(t, api, { labels: ["left"] });
+  const listed = async () => (await fixture.find<Gslb>(gslbType, "app"))!.status!.gateways;
+  assert.deepEqual(await listed(), [{ name: "Gateway default/left", addresses: [addresses.left] }]);
+  const many = Array.from({ length: 100 }, (_, index) => ({ value: `198.51.100.${index}` }));
+  await fixture.patchStatus(api.gateway, "left", { addresses: many });
+  await fixture.settle();
+  assert.deepEqual(await listed(), [{ name: "Gateway default/left" }]);
 });

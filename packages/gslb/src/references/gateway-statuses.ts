@@ -1,6 +1,6 @@
 import { canonicalName } from "../names/dns-name.ts";
 import type { Gslb, GslbGateway } from "../resources/gslb.ts";
-import { gatewayAddressesMax, gatewaysMax } from "../resources/status-limits.ts";
+import { gatewayAddressCharsMax, gatewaysMax } from "../resources/status-limits.ts";
 import type { ResolvedReference } from "./resolve-reference.ts";
 
 /** The cache budget credits a Gslb by its hosts, so the status may repeat each only a few times. */
@@ -33,13 +33,16 @@ export function gatewayStatuses(
   if (listings > listingsPerHostMax * Math.max(current.size, gatewaysMax)) return undefined;
   if (!listsAddresses) return gateways;
   const withAddresses = (): readonly GslbGateway[] => {
-    const found = gateways.map(({ name }) => objectAddresses([name]));
-    if (found.reduce((sum, { entries }) => sum + entries.length, 0) > gatewayAddressesMax) return gateways;
-    return gateways.map((gateway, at) => {
-      const { entries, isUnknown } = found[at]!;
+    const listed: GslbGateway[] = [];
+    let chars = 0;
+    for (const gateway of gateways) {
+      const { entries, isUnknown } = objectAddresses([gateway.name]);
       const addresses = entries.flatMap(({ ip, hostname }) => [ip || [], hostname || []].flat());
-      return isUnknown ? gateway : { ...gateway, addresses };
-    });
+      for (const address of addresses) chars += address.length;
+      if (chars > gatewayAddressCharsMax) return gateways;
+      listed.push(isUnknown ? gateway : { ...gateway, addresses });
+    }
+    return listed;
   };
   return reads.cost.inOneStep(withAddresses, () => gateways);
 }

@@ -3,7 +3,7 @@
 import type { LoadBalancerIngress } from "@meridian/kube";
 import { familyOf } from "../names/address-family.ts";
 import type { Gslb, GslbGateway } from "../resources/gslb.ts";
-import { gatewayAddressesMax, gatewaysMax } from "../resources/status-limits.ts";
+import { addressesMax, gatewaysMax } from "../resources/status-limits.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 function lastGateway({ status }: Gslb, name: string): GslbGateway | undefined {
@@ -24,6 +24,6 @@ export function lastAcceptedHosts(gslb: Gslb, name: string, { cost }: RecordedRe
 
 export function lastGatewayAddresses(gslb: Gslb, name: string): readonly LoadBalancerIngress[] | undefined {
   return lastGateway(gslb, name)
-    ?.addresses?.slice(0, gatewayAddressesMax)
+    ?.addresses?.slice(0, addressesMax)
     .map((each) => (familyOf(each) === undefined ? { hostname: each } : { ip: each }));
 }

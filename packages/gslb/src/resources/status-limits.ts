@@ -8,9 +8,10 @@ export const hostServicesMax = 1_000;
 export const addressesMax = 5_000;
 /** Without it, `status.proxies` would have an entry for each combination of Gateway and Service. */
 export const proxiesMax = 256;
-/** The entries in `status.gateways`, and the addresses in all of them. */
+/** The entries in `status.gateways`. */
 export const gatewaysMax = 64;
-export const gatewayAddressesMax = 128;
+/** The characters of all their addresses. Every Gslb behind a shared Gateway repeats them, and the cache budget gives no credit for that. */
+export const gatewayAddressCharsMax = 1_024;
 
 /** The addresses of both families in a status. */
 export function lastAddresses(status: GslbStatus | undefined): readonly string[] {

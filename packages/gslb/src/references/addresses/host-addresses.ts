@@ -47,17 +47,19 @@ function lastOfEachHost({ status }: Gslb, { outcome }: ResolvedReference, proble
   return { ...unknown, hosts: new Map(servers.map(({ host = "" }) => [host, unknown])) };
 }
 
-/** Gives each host the addresses of its own Gateways in the status. `undefined` unless that lists several, with addresses. */
+/** Gives each host the addresses of its own Gateways in the status. `undefined` if all share one Gateway, or addresses are missing. */
 function addressesOfLastGateways(
   gslb: Gslb,
   { reads }: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome | undefined {
-  const gateways = (gslb.status?.gateways?.slice(0, gatewaysMax) ?? []).map(({ name }) => ({
+  const listed = gslb.status?.gateways?.slice(0, gatewaysMax) ?? [];
+  if (listed.length < 2 && listed[0]?.hosts === undefined) return undefined;
+  const gateways = listed.map(({ name }) => ({
     hosts: new Set(lastAcceptedHosts(gslb, name, reads).map(canonicalName)),
     entries: lastGatewayAddresses(gslb, name),
   }));
-  if (gateways.length < 2 || gateways.some(({ entries }) => entries === undefined)) return undefined;
+  if (gateways.some(({ entries }) => entries === undefined)) return undefined;
   const outcomes = new Map<string, ExposedOutcome>();
   const hosts = new Map<string, ExposedOutcome>();
   for (const { host = "" } of gslb.status?.servers ?? []) {
