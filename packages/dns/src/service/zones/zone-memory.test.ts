@@ -59,7 +59,10 @@ test("primaryZones.memoryMiB replaces the measurement", () => {
 test("a refused secondary zone names the limit to raise", () => {
   const grow = (transfersIn: object) => () =>
     limitsOf({}, {}, transfersIn).secondary.checkRoom(200 * mebibyte);
-  assert.throws(grow({}), /; shrink the zone, or raise the server's memory limit$/);
+  assert.throws(
+    grow({}),
+    /; shrink the zone, or raise the server's memory limit, which sets the default of transfersIn\.memoryMiB$/,
+  );
   assert.throws(grow({ memoryMiB: 100 }), /; shrink the zone, or raise transfersIn\.memoryMiB and restart$/);
 });
 

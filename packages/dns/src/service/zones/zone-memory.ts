@@ -110,7 +110,7 @@ export function zoneLimits(
           : mebibytes * mebibyte,
       remedy:
         mebibytes === undefined
-          ? "shrink the zone, or raise the server's memory limit"
+          ? `shrink the zone, or raise the server's memory limit, which sets the default of ${setting}.memoryMiB`
           : `shrink the zone, or raise ${setting}.memoryMiB and restart`,
       onRelease,
       checkMemory: kind === "secondary" && mebibytes === undefined ? checkTransfer : undefined,
