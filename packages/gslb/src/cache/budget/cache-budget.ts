@@ -15,10 +15,9 @@ import {
   type KubeObject,
   type Service,
 } from "@meridian/kube";
-import { mebibytesText, raiseLimitsText } from "../../config/budget-config.ts";
 import type { Selection } from "../../references/reference-source.ts";
 import type { ServicePort, SliceSummary } from "../../references/service-ports.ts";
-import { cacheOmissionText, type BudgetReading } from "../../resources/budget-reading.ts";
+import type { BudgetReading } from "../../resources/budget-reading.ts";
 import type { Gslb } from "../../resources/gslb.ts";
 import { typeOfGslb } from "../../resources/legacy-gslb.ts";
 import { countedPeers } from "../../resources/record-cost.ts";
@@ -31,7 +30,6 @@ import {
   chargedBytes,
   isBeforeCutoff,
   mayBeUsed,
-  neededLimits,
   reportedDemand,
   type CacheDemand,
   type CacheLimits,
@@ -41,8 +39,9 @@ import {
 import { omittedSliceSummary, proxyStateOf } from "./backend-summaries.ts";
 import { CacheAccounts } from "./cache-accounts.ts";
 import { cacheDemandOf, deletedDemandOf, servedBy } from "./cache-cost.ts";
-import { FetchSchedule } from "./fetch-schedule.ts";
 import { mapLimitFor } from "./map-limit.ts";
+import { omissionText, returningText, type OmittedObject } from "./omission-text.ts";
+import { OmittedFetcher, type OmittedFetcherOptions } from "./omitted-fetcher.ts";
 import { OmittedKeys } from "./omitted-keys.ts";
 import { PlannedHosts } from "./planned-hosts.ts";
 import { surelyMatches } from "./selector-keys.ts";
@@ -85,18 +84,12 @@ interface DeletedGslbs {
 
 /** What the budget knows about one informer's objects. */
 interface Tracked {
-  readonly informer: Pick<Informer, "type" | "hasSynced" | "evict" | "fetchOmitted"> & {
-    readonly lister: Pick<Informer["lister"], "has">;
-  };
+  readonly informer: Pick<Informer, "hasSynced" | "evict"> & OmittedFetcherOptions["informer"];
   readonly demands: Map<string, CacheDemand>;
   readonly planned: PlannedHosts;
   readonly omitted: OmittedKeys;
   readonly truncations: TruncationReports;
-  /** Whether an omitted object fits now, and waits for a fetch. */
-  isIncomplete: boolean;
-  /** Cancels the next fetch, if one is scheduled. */
-  cancelFetch?: () => void;
-  readonly schedule: FetchSchedule;
+  readonly fetcher: OmittedFetcher;
 }
 
 /** An allocation takes time in proportion to all objects, so changes are collected for this long. */
@@ -145,9 +138,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
         namespace,
         name: parseObjectKey(key).name,
         limit: "cache",
-        message: this.#cutoffs.has(namespace)
-          ? this.#describe(demand)
-          : `${kind} ${key} is ignored until the operator has fetched it again, within three minutes; its namespace fits the cache budget now`,
+        message: this.#cutoffs.has(namespace) ? this.#describe(demand) : returningText(demand),
         ...(withStaticRecords.has(namespace) && { hasStaticRecords: true }),
       };
     });
@@ -270,8 +261,6 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
             gslbs.servedHostCount(key),
           ),
         );
-      // There is nothing to list again.
-      tracked.isIncomplete = false;
     };
     // A period can start during a read, which must not evict objects.
     for (const event of ["change", "hostCount"] as const)
@@ -279,14 +268,19 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   }
 
   #track(informer: Tracked["informer"]): Tracked {
+    const omitted = new OmittedKeys((key) => informer.lister.has(key));
     const tracked: Tracked = {
       informer,
       demands: new Map(),
       planned: new PlannedHosts(this.#runtime.clock, (key) => this.#recount(tracked, key)),
-      omitted: new OmittedKeys((key) => informer.lister.has(key)),
+      omitted,
       truncations: new TruncationReports(this.#runtime.log, this.#options.events),
-      isIncomplete: false,
-      schedule: new FetchSchedule(),
+      fetcher: new OmittedFetcher(this.#runtime, {
+        informer,
+        omitted,
+        hasRoom: (key) => tracked.demands.has(key) && this.#fits(tracked.demands.get(key)!),
+        onFetched: () => this.#updateReported(),
+      }),
     };
     this.#tracked.set(informer, tracked);
     return tracked;
@@ -374,19 +368,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
    */
   settle(): () => boolean {
     if (this.#isOutdated) this.#allocate();
-    const checks = [...this.#tracked.values()]
-      .filter(({ isIncomplete }) => isIncomplete)
-      .map((tracked) => {
-        const isMissing = (key: string): boolean =>
-          this.#hasRoom(tracked, key) && !tracked.informer.lister.has(key);
-        const missing = tracked.omitted.missing().filter(isMissing);
-        return () => !missing.some(isMissing);
-      });
+    const checks = Array.from(this.#tracked.values(), ({ fetcher }) => fetcher.completion());
     return () => checks.every((check) => check());
-  }
-
-  #hasRoom({ demands }: Tracked, key: string): boolean {
-    return demands.has(key) && this.#fits(demands.get(key)!);
   }
 
   /** Replaces an object's demand. @returns the demand that counts, which includes a Gslb's planned hosts */
@@ -456,15 +439,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     for (const key of [...tracked.demands.keys(), ...tracked.truncations.keys()])
       if (isDeleted(key)) this.#forget(tracked, key);
     for (const key of tracked.omitted.withState("returning")) tracked.omitted.delete(key);
-    this.#afterList(tracked);
-  }
-
-  #afterList(tracked: Tracked): void {
-    tracked.isIncomplete = false;
-    tracked.cancelFetch?.();
-    // An object may have got room after the list had passed it.
-    this.#fetchIfRoom(tracked);
-    this.#updateReported();
+    tracked.fetcher.onListed();
   }
 
   #forget(tracked: Tracked, key: string): void {
@@ -520,7 +495,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     for (const [namespace, cutoff] of this.#cutoffs)
       for (const demand of namespaces.get(namespace)!.demands)
         if (!isBeforeCutoff(demand, cutoff)) this.#omit(this.#trackedOf(demand), demand.key);
-    for (const tracked of this.#tracked.values()) this.#fetchIfRoom(tracked);
+    for (const { fetcher } of this.#tracked.values()) fetcher.update();
     this.#updateReported();
     for (const [namespace, cutoff] of this.#cutoffs) {
       const [demand, last] = [reportedDemand(cutoff), before.get(namespace)];
@@ -550,39 +525,6 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     return [...this.#tracked.values()].find(({ demands }) => demands.get(demand.key) === demand)!;
   }
 
-  #fetchIfRoom(tracked: Tracked): void {
-    const { isIncomplete, omitted } = tracked;
-    if (!isIncomplete && [...omitted.withState("omitted")].some((key) => this.#hasRoom(tracked, key)))
-      this.#scheduleFetch(tracked);
-  }
-
-  #scheduleFetch(tracked: Tracked): void {
-    const { clock } = this.#runtime;
-    const delayMs = tracked.schedule.delayMs(clock.monotonicMs());
-    tracked.isIncomplete = true;
-    tracked.cancelFetch = clock.after(delayMs, () => void this.#fetchOmitted(tracked));
-  }
-
-  /** Never rejects. */
-  async #fetchOmitted(tracked: Tracked): Promise<void> {
-    const { clock } = this.#runtime;
-    const { informer, omitted, schedule } = tracked;
-    const isWanted = (key: string): boolean => this.#hasRoom(tracked, key);
-    const keys = schedule.start([...omitted.withState("omitted")].filter(isWanted), clock.monotonicMs());
-    try {
-      if (!(await informer.fetchOmitted({ isWanted, keys }))) return;
-    } catch (error) {
-      schedule.fail(clock.monotonicMs(), { wasList: keys === undefined });
-      const fields = { kind: informer.type.kind, error };
-      this.#runtime.log.warn(
-        "failed to fetch the objects that fit the cache budget again; retrying later",
-        fields,
-      );
-    }
-    for (const key of omitted.withState("returning")) if (!omitted.isMissing(key)) omitted.delete(key);
-    this.#afterList(tracked);
-  }
-
   #report(demand: CacheDemand): void {
     const { kind, key } = demand;
     const message = this.#describe(demand);
@@ -592,20 +534,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     this.#options.events.record(object, { type: "Warning", reason: "OverBudget", message });
   }
 
-  #describe({ kind, key, isDeleted = false }: Pick<CacheDemand, "kind" | "key" | "isDeleted">): string {
-    const { limits } = this.#options;
-    const { limitBytes } = this;
-    const reducedText = limitBytes < limits.cacheBytes ? " that hosts and static records leave" : "";
-    // An object stays omitted for a while after the demand has fallen.
-    const needed = neededLimits(Math.max(this.#accounts.excessBytes, limitBytes + 1), this.#records);
-    const effect = isDeleted
-      ? "was deleted, and its grace period ends early"
-      : "is ignored, and other objects may be too";
-    const remedy = isDeleted ? "use shorter grace periods" : "delete or shrink objects";
-    return (
-      `${kind} ${key} ${effect}, ${cacheOmissionText} the ${mebibytesText(limitBytes)}${reducedText} for informer caches; ` +
-      `${remedy} there, or ${raiseLimitsText(limits, needed)}`
-    );
+  #describe(object: OmittedObject): string {
+    const { excessBytes } = this.#accounts;
+    return omissionText(object, { limits: this.#options.limits, records: this.#records, excessBytes });
   }
 }
 
