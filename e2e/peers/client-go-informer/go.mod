@@ -1,6 +1,6 @@
 module meridian.test/peers/client-go-informer
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/go-logr/logr v1.4.3

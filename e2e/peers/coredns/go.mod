@@ -1,6 +1,6 @@
 module meridian.test/peers/coredns
 
-go 1.26.8
+go 1.27.0
 
 require github.com/coredns/coredns v1.15.0
 

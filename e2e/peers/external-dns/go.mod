@@ -1,6 +1,6 @@
 module meridian.test/peers/external-dns
 
-go 1.26.8
+go 1.27.0
 
 require (
 	k8s.io/apimachinery v0.36.3

@@ -1,6 +1,6 @@
 module meridian.test/peers/kube-apiserver
 
-go 1.26.8
+go 1.27.0
 
 // Kubernetes' own go.mod takes these from folders beside it; elsewhere they are modules of the same release.
 replace (

@@ -1,6 +1,6 @@
 module meridian.test/peers/protobuf-schema
 
-go 1.26.8
+go 1.27.0
 
 require (
 	k8s.io/api v0.36.3
