@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
 import { cp, mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -23,12 +22,8 @@ const tscFlags = [
   `${root}/node_modules/@types`,
 ];
 
-/** What a controller's author installs beside Meridian. vitest 5 needs Node 22. */
-const authorsPackages = ["vitest@4.1.12", "kubernetes-types@1.30.0", "@kubernetes/client-node@2.0.2"];
-/** The current LTS, which .ci/run installs. */
-const nodeLts = `${root}/.cache/node-lts/node_modules/node/bin/node`;
-const nodes =
-  process.env["CI"] === "true" || existsSync(nodeLts) ? [process.execPath, nodeLts] : [process.execPath];
+/** What a controller's author installs beside Meridian. */
+const authorsPackages = ["vitest@5.1.2", "kubernetes-types@1.30.0", "@kubernetes/client-node@2.0.3"];
 
 async function pack(folder: string, ...args: string[]): Promise<string[]> {
   const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
@@ -121,16 +116,17 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
           'import { websiteGetsDeployment } from "./website-case.js"; test("a", websiteGetsDeployment);';
         for (const [file, runner] of Object.entries({ "a.test.ts": "vitest", "node-test.ts": "node:test" }))
           await writeFile(path.join(folder, file), `import { test } from "${runner}"; ${run}`);
-        const compile = "--target es2022 --lib esnext --skipLibCheck --outDir out".split(" ");
+        const compile = "--target es2026 --lib esnext --skipLibCheck --outDir out".split(" ");
         await output(tsc, [...tscFlags, ...compile, "node-test.ts", "other-libraries.ts"], inProject);
-        for (const node of nodes) {
-          await output(node, ["node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000"], inProject);
-          // Without this variable, Node would take itself for a child of this test run and skip the file.
-          const alone = { ...inProject, env: { ...env, NODE_TEST_CONTEXT: undefined } };
-          assert.match(await output(node, ["--test", "out/node-test.js"], alone), /pass 1\n/);
-          // @kubernetes/client-node does not load on Node 20.
-          if (node === nodeLts) await output(node, ["out/other-libraries.js"], inProject);
-        }
+        await output(
+          process.execPath,
+          ["node_modules/vitest/vitest.mjs", "run", "--testTimeout=60000"],
+          inProject,
+        );
+        // Without this variable, Node would take itself for a child of this test run and skip the file.
+        const alone = { ...inProject, env: { ...env, NODE_TEST_CONTEXT: undefined } };
+        assert.match(await output(process.execPath, ["--test", "out/node-test.js"], alone), /pass 1\n/);
+        await output(process.execPath, ["out/other-libraries.js"], inProject);
       });
 
     test("the lab serves its page and script", async () => {

@@ -86,7 +86,9 @@ async function rate(
   send: (index: number) => Promise<unknown>,
 ): Promise<number> {
   const startedMs = performance.now();
-  await forEachParallel(Array(count).keys(), concurrency, async (index) => void (await send(index)));
+  await forEachParallel(Array(count).keys(), concurrency, async (index) => {
+    await send(index);
+  });
   return count / ((performance.now() - startedMs) / 1_000);
 }
 

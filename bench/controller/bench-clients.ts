@@ -1,7 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { output } from "../../test/support/command.ts";
 import { peerAbsence, peerProgram } from "../../test/support/peer-programs.ts";
-import { clientNode, nodeLts } from "./npm-installs.ts";
+import { clientNode } from "./npm-installs.ts";
 
 export interface ClientCommand {
   readonly command: readonly string[];
@@ -29,22 +28,17 @@ export const benchClients: readonly BenchClient[] = [
   meridian("Meridian, decoding", ["--decode"]),
   meridian("Meridian, protobuf", ["--protobuf"]),
   meridian("Meridian, protobuf, decoding", ["--protobuf", "--decode"]),
-  { ...meridian("Meridian, Node LTS", [], nodeLts), needsKubeApiserver: true },
   clientGo("client-go, JSON", "application/json", false),
   clientGo("client-go, JSON, stream", "application/json", true),
   clientGo("client-go, protobuf", "application/vnd.kubernetes.protobuf", false),
   clientGo("client-go, protobuf, stream", "application/vnd.kubernetes.protobuf", true),
-  clientNodeInformer("1.4.0", async () => process.execPath),
-  clientNodeInformer("2.0.1", nodeLts),
+  clientNodeInformer("1.4.0"),
+  clientNodeInformer("2.0.1"),
 ];
 
-function meridian(
-  name: string,
-  args: readonly string[],
-  node: () => Promise<string> = async () => process.execPath,
-): BenchClient {
+function meridian(name: string, args: readonly string[]): BenchClient {
   const needsKubeApiserver = args.some((arg) => arg !== "--decode");
-  return { name, needsKubeApiserver, ...onNode("meridian-informer", node, async () => args) };
+  return { name, needsKubeApiserver, ...onNode("meridian-informer", async () => args) };
 }
 
 function clientGo(name: string, contentType: string, streaming: boolean): BenchClient {
@@ -64,27 +58,26 @@ function clientGo(name: string, contentType: string, streaming: boolean): BenchC
   };
 }
 
-function clientNodeInformer(version: string, node: () => Promise<string>): BenchClient {
+function clientNodeInformer(version: string): BenchClient {
   const args = async (): Promise<readonly string[]> => ["--module", await clientNode(version)];
   return {
     name: `client-node ${version}`,
     needsKubeApiserver: false,
-    ...onNode("client-node-informer", node, args),
+    ...onNode("client-node-informer", args),
   };
 }
 
 /** The fields shared by all clients that run on Node. */
 function onNode(
   file: string,
-  node: () => Promise<string>,
   args: () => Promise<readonly string[]>,
 ): Omit<BenchClient, "name" | "needsKubeApiserver"> {
   return {
     skipReason: present,
-    version: async () => `Node ${await output(await node(), ["--version"])}`.trim(),
+    version: async () => `Node ${process.version}`,
     command: async (kubeconfig) => ({
       command: [
-        await node(),
+        process.execPath,
         ...["--expose-gc", clientFile(file), "--kubeconfig", kubeconfig],
         ...(await args()),
       ],

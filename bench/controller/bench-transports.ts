@@ -83,7 +83,7 @@ function undiciTransport(dispatcher: Client | Pool): BenchTransport {
       const { body } = await dispatcher.request({
         method: "GET",
         path,
-        signal,
+        signal: signal ?? null,
       });
       body.on("error", () => {});
       return body as AsyncIterable<Uint8Array>;

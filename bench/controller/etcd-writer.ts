@@ -41,7 +41,7 @@ export class EtcdWriter implements Disposable {
         else
           reject(
             new Error(
-              `etcd returned gRPC status ${trailers["grpc-status"]}: ${String(trailers["grpc-message"])}`,
+              `etcd returned gRPC status ${String(trailers["grpc-status"])}: ${String(trailers["grpc-message"])}`,
             ),
           );
       });

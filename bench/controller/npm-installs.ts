@@ -7,16 +7,6 @@ import { output } from "../../test/support/command.ts";
 // Installs pinned versions of the compared packages into `.cache` on first use. They are not project dependencies.
 
 const cache = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../../.cache");
-const ltsVersion = "26.10.0";
-
-/** Returns the executable of the current Node LTS. This process usually runs on the oldest supported version. */
-export async function nodeLts(): Promise<string> {
-  const folder = path.join(cache, "node-lts");
-  const program = path.join(folder, "node_modules/node/bin/node");
-  // The package downloads the executable in an install script.
-  if (!existsSync(program)) await install(folder, [`node@${ltsVersion}`, "--ignore-scripts=false"]);
-  return program;
-}
 
 /** Returns the entry point of this version of `@kubernetes/client-node`. */
 export async function clientNode(version: string): Promise<string> {

@@ -3,7 +3,6 @@ import { peerAbsence, peerProgram } from "../../test/support/peer-programs.ts";
 import type { Figure } from "../report/sample.ts";
 import { ClientProcess } from "./client-process.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import { nodeLts } from "./npm-installs.ts";
 
 export const reconcileFigures: readonly Figure[] = [
   { key: "keysPerSecond", title: "keys/s", digits: 0, compared: true },
@@ -20,7 +19,6 @@ const ownProgram = fileURLToPath(new URL("clients/meridian-controller.js", impor
 
 const controllers: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   Meridian: async () => [process.execPath, ownProgram],
-  "Meridian, Node LTS": async () => [await nodeLts(), ownProgram],
   "controller-runtime": async () => [await peerProgram("client-go-informer"), "controller"],
 };
 

@@ -37,7 +37,9 @@ export function repeated(
   change: (client: KubeClient, index: number) => Promise<unknown>,
 ): Change {
   return (client) =>
-    forEachParallel(indexes(Math.ceil(count)), 2, async (index) => void (await change(client, index)));
+    forEachParallel(indexes(Math.ceil(count)), 2, async (index) => {
+      await change(client, index);
+    });
 }
 
 interface Records {

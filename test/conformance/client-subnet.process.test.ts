@@ -126,7 +126,7 @@ async function serve(datapath: Datapath): Promise<Served> {
   const answers = new AnswerSigner({ clock: runtime.clock });
   const onSigning = (signing: ZoneSigning): void => threads?.sign(signing);
   // The zone stays signed as long as the test runs.
-  void new ZoneKeys(zone, { keys: { own: [key], foreign: [] } }, { ...runtime, answers, onSigning });
+  new ZoneKeys(zone, { keys: { own: [key], foreign: [] } }, { ...runtime, answers, onSigning });
   const server = await serveDns(runtime, {
     authority,
     listen: [{ address: "127.0.0.1", port: 0 }],

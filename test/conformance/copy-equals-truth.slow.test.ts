@@ -4,7 +4,7 @@ import { HandlerHistory, refusals } from "@meridian/controller/testing";
 import type { CutKind } from "@meridian/controller/testing";
 import type { ConfigMap } from "@meridian/kube";
 import type { CrashKind } from "@meridian/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ApiFixture, everything } from "./api-fixture.ts";
 import type { RecordedObject } from "./store-recorder.ts";
 

@@ -150,7 +150,7 @@ async function serve(runtime: Runtime, datapath: Datapath): Promise<DnsServer> {
     onSigning: (signing: ZoneSigning) => threads?.sign(signing),
   };
   // The zone stays signed as long as the test runs.
-  void new ZoneKeys(zone, { keys: { own: keys, foreign: [] } }, parts);
+  new ZoneKeys(zone, { keys: { own: keys, foreign: [] } }, parts);
   return serveDns(runtime, {
     authority,
     listen: [{ address, port: 0 }],

@@ -35,7 +35,9 @@ class FuzzedServer {
 
   static async start(): Promise<FuzzedServer> {
     const errors: SimLogLine[] = [];
-    const onLog = (line: SimLogLine): void => void (line.level === "error" && errors.push(line));
+    const onLog = (line: SimLogLine): void => {
+      if (line.level === "error") errors.push(line);
+    };
     const simulation = new Simulation({ seed: fuzzSeed, onLog });
     const { runtime } = simulation.node({ name: "api", addresses: ["10.0.0.1"] });
     const storage = await openMemoryStorage(runtime, {

@@ -21,8 +21,6 @@ const thisFile = fileURLToPath(import.meta.url);
 const root = path.resolve(path.dirname(thisFile), "../../..");
 const cache = path.join(root, ".cache/image");
 const scratch = path.join(cache, "scratch");
-const ltsNode = path.join(root, ".cache/node-lts/node_modules/node/bin/node");
-const node = existsSync(ltsNode) ? ltsNode : process.execPath;
 const buildTimeoutMs = 15 * 60_000;
 const keepUnusedMs = 2 * 3_600_000;
 
@@ -90,7 +88,7 @@ async function contextDigest(commit: string | undefined): Promise<string> {
   const paths = ["test/support/image.ts", ...(commit === undefined ? context : [])];
   const listed = await output("git", ["ls-files", "-co", "--exclude-standard", ...paths], { cwd: root });
   const hash = createHash("sha256")
-    .update(await output(node, ["--version"]))
+    .update(process.version)
     .update(commit ?? "");
   for (const file of listed.trim().split("\n").toSorted())
     if (existsSync(path.join(root, file)))
@@ -142,7 +140,7 @@ async function commitBuildBase(): Promise<string[]> {
   });
   return [
     ...["/usr", "/bin", "/lib", "/lib64"].filter(existsSync).map((folder) => `${folder}:${folder}:ro`),
-    `${path.dirname(node)}:/node:ro`,
+    `${path.dirname(process.execPath)}:/node:ro`,
     `${path.resolve(npm, "../..")}:/npm:ro`,
     `${await npmConfig("cache")}:/npm-cache`,
   ];
@@ -164,7 +162,7 @@ async function build(folder: string, commit: string): Promise<void> {
     if (entry === scratch || Date.now() - (await stat(entry)).mtimeMs > keepUnusedMs)
       await rm(entry, { recursive: true });
   const volumes = await commitBuildBase();
-  await commitBase("localhost/runtime", ["PATH=/bin"], (rootfs) => copyProgram(node, rootfs));
+  await commitBase("localhost/runtime", ["PATH=/bin"], (rootfs) => copyProgram(process.execPath, rootfs));
   await buildah(
     ...["bud", "--pull-never", "--isolation=chroot", "--tag=localhost/meridian"],
     ...["--build-arg=BUILD_IMAGE=localhost/build", "--build-arg=RUNTIME_IMAGE=localhost/runtime"],

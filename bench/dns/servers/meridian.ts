@@ -18,7 +18,7 @@ export function meridian(datapath: "mmsg" | "dgram"): ServerDriver {
     },
     version: async () => `node ${process.version}`,
     can: {
-      // On Node 20, dgram cannot bind one socket per thread to the same port.
+      // The dgram datapath does not bind one socket per thread to the same port.
       twoWorkers: datapath === "mmsg",
       updates: async () => (await knownOptions()).has("config"),
     },

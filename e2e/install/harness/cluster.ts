@@ -190,7 +190,11 @@ async function startCluster(index: number, imageStore: Promise<string>, own: Own
     },
     async cordon(node) {
       await sh(`kubectl cordon ${node}`);
-      return { [Symbol.asyncDispose]: async () => void (await sh(`kubectl uncordon ${node}`)) };
+      return {
+        [Symbol.asyncDispose]: async () => {
+          await sh(`kubectl uncordon ${node}`);
+        },
+      };
     },
     async auditedRequests() {
       const lines = (await readFile(`${folder}/audit.log`, "utf8")).split("\n").slice(0, -1);

@@ -153,7 +153,11 @@ export async function dropAtRouter(
     ([hook, match]) => `chain at-${hook} { type filter hook ${hook} priority 0; ${match} drop; }`,
   );
   await output("nft", ["-f", "-"], { stdin: `${table} {\n${chains.join("\n")}\n}\n` });
-  return { [Symbol.asyncDispose]: async () => void (await output("nft", [`delete ${table}`])) };
+  return {
+    [Symbol.asyncDispose]: async () => {
+      await output("nft", [`delete ${table}`]);
+    },
+  };
 }
 
 /** What the nodes did with a client's query. A conntrack entry shows which Pod got it, and whether that replied. */

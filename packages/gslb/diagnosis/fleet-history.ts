@@ -1,5 +1,4 @@
 import { formatTime } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { sumOf } from "../src/decide/answer-shares.ts";
 import { namedHostsMax } from "../src/decide/difference.ts";
 import { canonicalName } from "../src/names/dns-name.ts";
@@ -240,7 +239,10 @@ function hostCountOf(moves: readonly Pick<StoredMove, "hostCount">[]): number {
 function trafficOf(clusters: readonly ClusterFacts[]): readonly TrafficMinute[] {
   const minutes = new Map<number, { queries: number; readonly answers: Map<string, number> }>();
   for (const { at, queries, answers } of clusters.flatMap(({ traffic = [] }) => traffic)) {
-    const minute = getOrInsert(minutes, at, () => ({ queries: 0, answers: new Map<string, number>() }));
+    const minute = minutes.getOrInsertComputed(at, () => ({
+      queries: 0,
+      answers: new Map<string, number>(),
+    }));
     minute.queries += queries;
     for (const [name, count] of Object.entries(answers))
       minute.answers.set(name, (minute.answers.get(name) ?? 0) + count);

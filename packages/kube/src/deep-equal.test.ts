@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { deepEqual, freeze } from "./deep-equal.ts";
 
 const cases: readonly [a: unknown, b: unknown, equal: boolean][] = [
@@ -24,8 +24,10 @@ for (const [a, b, equal] of cases) {
   });
 }
 
-test("a value equals its copy", () => {
-  fc.assert(fc.property(fc.jsonValue(), (value) => assert.ok(deepEqual(value, structuredClone(value)))));
+test("a value equals its copy", async () => {
+  await fc.assert(
+    fc.property(fc.jsonValue(), (value) => assert.ok(deepEqual(value, structuredClone(value)))),
+  );
 });
 
 test("freeze makes nested values immutable", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatFieldSelector, matchesFields, parseFieldSelector } from "./field-selector.ts";
 
 const parsed: readonly [text: string, requirements: readonly (readonly [string, string, string])[]][] = [
@@ -52,13 +52,13 @@ test("an absent field counts as the empty string", () => {
   );
 });
 
-test("a formatted selector parses back to the same selector", () => {
+test("a formatted selector parses back to the same selector", async () => {
   const requirement = fc.record({
     field: fc.stringMatching(/^[a-z.]{1,10}$/),
     operator: fc.constantFrom("=" as const, "!=" as const),
     value: fc.string(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(requirement, { maxLength: 4 }), (drawn) => {
       const requirements = drawn.map((each) => ({ ...each }));
       assert.deepEqual(parseFieldSelector(formatFieldSelector({ requirements })), { requirements });

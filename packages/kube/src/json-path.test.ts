@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compileJsonPath } from "./json-path.ts";
 import type { Json } from "./json.ts";
 import { tableCell } from "./table-cell.ts";
@@ -69,8 +69,8 @@ test("evaluation stops at the visit limit", () => {
   assert.throws(() => compileJsonPath("[*][*]")(wide), { code: 400 });
 });
 
-test("any input parses or is rejected with 400", () => {
-  fc.assert(
+test("any input parses or is rejected with 400", async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[ab.[\]*?(@='"),:0\-1 $\\]*$/), (text) => {
       try {
         compileJsonPath(text)(object);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   formatLabelSelector,
   labelSelectorFromSpec,
@@ -117,9 +117,9 @@ const requirement: fc.Arbitrary<LabelRequirement> = fc.oneof(
   }),
 );
 
-test("a formatted selector parses back to an equivalent selector", () => {
+test("a formatted selector parses back to an equivalent selector", async () => {
   const labels = fc.dictionary(word, fc.oneof(word, fc.nat(1000).map(String)), { maxKeys: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(requirement, { maxLength: 4 }), labels, (requirements, object) => {
       const selector = { requirements };
       const again = parseLabelSelector(formatLabelSelector(selector));
@@ -128,8 +128,8 @@ test("a formatted selector parses back to an equivalent selector", () => {
   );
 });
 
-test("any input parses or is rejected with 400", () => {
-  fc.assert(
+test("any input parses or is rejected with 400", async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[ab=!<>(), in\\\-_/.]*$/), (text) => {
       try {
         parseLabelSelector(text);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { deepEqual } from "./deep-equal.ts";
 import type { Json } from "./json.ts";
 import { applyMergePatch, createMergePatch } from "./merge-patch.ts";
@@ -43,16 +43,16 @@ const withoutNull = fc
   .jsonValue({ maxDepth: 4 })
   .map((value) => JSON.parse(JSON.stringify(value, (_, member: unknown) => member ?? 0)) as Json);
 
-test("applying a created patch produces the target value", () => {
-  fc.assert(
+test("applying a created patch produces the target value", async () => {
+  await fc.assert(
     fc.property(withoutNull, withoutNull, (from, to) => {
       assert.ok(deepEqual(applyMergePatch(from, createMergePatch(from, to)), to));
     }),
   );
 });
 
-test("applying a patch is idempotent", () => {
-  fc.assert(
+test("applying a patch is idempotent", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 4 }), fc.jsonValue({ maxDepth: 4 }), (target, patch) => {
       const once = applyMergePatch(target as Json, patch as Json);
       assert.ok(deepEqual(applyMergePatch(once, patch as Json), once));

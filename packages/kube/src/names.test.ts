@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   generatedName,
   utf8Length,
@@ -62,8 +62,8 @@ test("a generated name keeps the prefix and is never longer than a label", () =>
   assert.equal(generatedName("p".repeat(80), () => 0).length, 63);
 });
 
-test("utf8Length matches the length of the encoded string", () => {
-  fc.assert(
+test("utf8Length matches the length of the encoded string", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       assert.equal(utf8Length(text), Buffer.byteLength(text));
     }),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { deepEqual } from "./deep-equal.ts";
 import type { Json } from "./json.ts";
 import { applyMergePatch } from "./merge-patch.ts";
@@ -180,9 +180,9 @@ for (const [name, patch] of refused) {
   });
 }
 
-test("without merge keys or directives it behaves like a merge patch", () => {
+test("without merge keys or directives it behaves like a merge patch", async () => {
   const object = fc.dictionary(fc.stringMatching(/^[a-z]{1,2}$/), fc.jsonValue({ maxDepth: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(object, object, (target, patch) => {
       const expected = applyMergePatch(target as Json, patch as Json);
       const actual = applyStrategicMergePatch(target as Json, patch as Json, {});

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatMicroTime, formatTime, parseTime } from "./timestamp.ts";
 
 const times: readonly [text: string, ms: number | undefined][] = [
@@ -31,8 +31,8 @@ test("Time is formatted in whole seconds and MicroTime with six decimal places",
   assert.equal(formatMicroTime(ms), "2026-01-02T03:04:05.678000Z");
 });
 
-test("a formatted MicroTime parses back to the same time", () => {
-  fc.assert(
+test("a formatted MicroTime parses back to the same time", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (ms) => {
       assert.equal(parseTime(formatMicroTime(ms)), ms);
     }),

@@ -1,11 +1,9 @@
 #!/usr/bin/env node
 // Check the version before importing anything, because an old Node.js would fail with an obscure error.
-const floor = [20, 19];
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-const tooOld = major < (floor[0] ?? 0) || (major === floor[0] && minor < (floor[1] ?? 0));
-if (tooOld) {
+const nodeMajorMin = 26;
+if (Number.parseInt(process.versions.node) < nodeMajorMin) {
   process.stderr.write(
-    `meridian requires Node.js ${floor.join(".")} or newer, but found ${process.versions.node}; install a newer version from https://nodejs.org\n`,
+    `meridian requires Node.js ${nodeMajorMin} or newer, but found ${process.versions.node}; install a newer version from https://nodejs.org\n`,
   );
   process.exitCode = 1;
 } else {

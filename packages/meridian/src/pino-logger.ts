@@ -1,5 +1,5 @@
 import type { LogFields, Logger } from "@meridian/runtime";
-import { getOrInsert, printable } from "@meridian/runtime/internal";
+import { printable } from "@meridian/runtime/internal";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
 
 /** `json` for log collectors, `pretty` for a terminal. */
@@ -35,7 +35,7 @@ export function pinoLogger(options: LogOptions): Logger {
   const onDropped = (lines: number): void =>
     root.error({ lines }, "log lines were dropped, because the log could not be written in time");
   const sink: DestinationStream =
-    write === undefined ? getOrInsert(outputs, fd, () => standardOutput(fd, onDropped)) : { write };
+    write === undefined ? outputs.getOrInsertComputed(fd, () => standardOutput(fd, onDropped)) : { write };
   const stream =
     options.format === "json"
       ? sink
@@ -70,7 +70,7 @@ function errorFields(error: unknown): unknown {
 /** Ignores write errors, so that an unwritable log does not stop the server. */
 function standardOutput(fd: 1 | 2, onDropped: (lines: number) => void): DestinationStream {
   // Opening Node's own stream makes a pipe non-blocking.
-  void (fd === 1 ? process.stdout : process.stderr);
+  void Reflect.get(process, fd === 1 ? "stdout" : "stderr");
   let retry: NodeJS.Timeout | undefined;
   let exitDeadlineMs: number | undefined;
   let waitDeadlineMs: number | undefined;

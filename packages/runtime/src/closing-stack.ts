@@ -1,4 +1,4 @@
-/** Closes resources in reverse order, like `AsyncDisposableStack`, which Node.js 20 does not have. */
+/** Closes resources in reverse order. Unlike `AsyncDisposableStack`, it can be used again, and does not wrap failures. */
 export class ClosingStack implements AsyncDisposable {
   #closers: (() => PromiseLike<void>)[] = [];
 

@@ -3,7 +3,6 @@
 export { backgroundClock } from "./background-clock.ts";
 export { collectBody } from "./collect-body.ts";
 export { freeBytes } from "./free-bytes.ts";
-export { getOrInsert } from "./get-or-insert.ts";
 export { hasHostBits, ipFromText, ipToText, sharesPrefix, unmapIpv4 } from "./ip-address.ts";
 export { partitionPoint } from "./partition-point.ts";
 export { printable } from "./printable.ts";

@@ -74,10 +74,12 @@ function backend(name: string): object {
 
 function writerFor(client: KubeClient, namespace: string): Write {
   return async (type, name, fields) => {
-    if (fields === undefined)
-      return void (await client.delete(type, { namespace, name }).catch((error: unknown) => {
+    if (fields === undefined) {
+      await client.delete(type, { namespace, name }).catch((error: unknown) => {
         if (!isNotFound(error)) throw error;
-      }));
+      });
+      return;
+    }
     const apiVersion = type.group === "" ? type.version : `${type.group}/${type.version}`;
     const metadata = { ...fields.metadata, namespace, name };
     await client.apply(

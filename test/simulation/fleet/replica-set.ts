@@ -62,7 +62,9 @@ export class ReplicaSet {
         return reference().operator;
       },
       ready: Promise.resolve(),
-      announceRestart: async () => void (await Promise.all(this.replicas.map((each) => each.shutDown(0)))),
+      announceRestart: async () => {
+        await Promise.all(this.replicas.map((each) => each.shutDown(0)));
+      },
       [Symbol.asyncDispose]: () => closing.close(),
     };
   }

@@ -8,7 +8,6 @@ import {
 } from "@meridian/meridian/internal/testdata/demo-objects";
 import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
 import type { TcpConnection } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { SimNode } from "@meridian/runtime/sim";
 import { fleetKeyText } from "../fleet/fleet-keys.ts";
 import { zoneName } from "../fleet/fleet-map.ts";
@@ -156,7 +155,10 @@ export class ObservedFleet extends SimulatedFleet {
   }
 
   async #respond(connection: TcpConnection): Promise<void> {
-    const count = getOrInsert(this.connections, connection.remote.address, () => ({ open: 0, most: 0 }));
+    const count = this.connections.getOrInsertComputed(connection.remote.address, () => ({
+      open: 0,
+      most: 0,
+    }));
     count.most = Math.max(count.most, ++count.open);
     await connection.received[Symbol.asyncIterator]().next();
     count.open -= 1;

@@ -3,10 +3,10 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPair,
-  type JsonWebKey,
   type KeyObject,
   sign,
   verify,
+  type webcrypto,
 } from "node:crypto";
 import { promisify } from "node:util";
 import type { Random } from "@meridian/runtime";
@@ -62,9 +62,9 @@ export class TokenSigner {
     return JSON.parse(Buffer.from(payload, "base64url").toString());
   }
 
-  async publicJwk(): Promise<JsonWebKey & SigningKey["header"]> {
+  async publicJwk(): Promise<webcrypto.JsonWebKey & SigningKey["header"]> {
     const { header, publicKey } = await this.#key();
-    return { use: "sig", ...header, ...publicKey.export({ format: "jwk" }) };
+    return { use: "sig", ...publicKey.export({ format: "jwk" }), ...header };
   }
 
   async #key(): Promise<SigningKey> {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { configMapsPath, TestApi, type TestResponse, type TestJson } from "../testdata/test-api.ts";
 import { composeFieldsV1, FieldSet, parseFieldsV1 } from "./field-set.ts";
 
@@ -233,8 +233,8 @@ const fieldSetOf = (depth: number): fc.Arbitrary<FieldSet> =>
     });
 const fieldSet = fieldSetOf(2);
 
-test("field sets round-trip through fieldsV1 and obey set laws", () => {
-  fc.assert(
+test("field sets round-trip through fieldsV1 and obey set laws", async () => {
+  await fc.assert(
     fc.property(fieldSet, fieldSet, (a, b) => {
       assert.deepEqual(parseFieldsV1(JSON.parse(JSON.stringify(composeFieldsV1(a)))), a);
       assert.deepEqual(a.union(b), b.union(a));

@@ -1,5 +1,4 @@
 import { isJsonObject, type JsonObject } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 
 /**
  * A path element in FieldsV1 notation: `f:NAME` for a field, `k:{...}` for a list item by its keys, `v:VALUE` for a set
@@ -45,7 +44,8 @@ export class FieldSet {
     const children = new Map<PathElement, FieldSet[]>();
     for (const set of sets) {
       for (const element of set.members) members.add(element);
-      for (const [element, child] of set.children) getOrInsert(children, element, () => []).push(child);
+      for (const [element, child] of set.children)
+        children.getOrInsertComputed(element, () => []).push(child);
     }
     return new FieldSet(
       members,
@@ -135,7 +135,7 @@ export class FieldSetBuilder {
 
   below(element: PathElement): FieldSetBuilder {
     this.#children ??= new Map();
-    return getOrInsert(this.#children, element, () => new FieldSetBuilder(this.#onAdd));
+    return this.#children.getOrInsertComputed(element, () => new FieldSetBuilder(this.#onAdd));
   }
 
   /** The builder must not be used afterwards. */

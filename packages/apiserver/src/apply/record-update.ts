@@ -1,4 +1,3 @@
-import { extended } from "../extended.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import { compareFields, withoutResetFields } from "./field-ownership.ts";
 import { FieldSet } from "./field-set.ts";
@@ -59,6 +58,6 @@ export function withEntries(object: ApiObject, entries: readonly ManagerEntry[])
   const managedFields = composeManagedFields(entries);
   return {
     ...object,
-    metadata: managedFields.length === 0 ? metadata : extended(metadata, { managedFields }),
+    metadata: managedFields.length === 0 ? metadata : { ...metadata, managedFields },
   };
 }

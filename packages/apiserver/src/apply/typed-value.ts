@@ -7,7 +7,6 @@ import {
   type StructuralSchema,
   jsonText,
 } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { PathElement } from "./field-set.ts";
 
 /** The granularity at which managers own a value. */
@@ -150,7 +149,7 @@ const schemasWithMetadata = new WeakMap<StructuralSchema, StructuralSchema>();
 
 /** Adds the common `metadata` schema to a kind's schema. */
 export function withObjectMeta(schema: StructuralSchema): StructuralSchema {
-  return getOrInsert(schemasWithMetadata, schema, () => ({
+  return schemasWithMetadata.getOrInsertComputed(schema, () => ({
     ...schema,
     properties: { ...schema.properties, metadata: objectMetaSchema },
   }));

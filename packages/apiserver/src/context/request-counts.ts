@@ -27,7 +27,9 @@ export class RequestCounts {
   opened(kind: RequestKind): () => void {
     const entry = this.#entry(kind);
     entry.open++;
-    return () => void entry.open--;
+    return () => {
+      entry.open--;
+    };
   }
 
   all(): readonly RequestCount[] {

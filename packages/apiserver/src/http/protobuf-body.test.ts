@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isStatusError } from "@meridian/kube";
 import { builtInKinds } from "@meridian/kube/built-in";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { configMapsPath, TestApi } from "../testdata/test-api.ts";
 import { decodeProtobufBody } from "./protobuf-body.ts";
 
@@ -213,8 +213,8 @@ for (const [body, message] of [
   });
 }
 
-test("any input decodes or is a bad request", () => {
-  fc.assert(
+test("any input decodes or is a bad request", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), fc.constantFrom(...builtInKinds.kinds), (raw, type) => {
       try {
         decodeProtobufBody(envelope(type.apiVersion, type.kind, [...raw]));

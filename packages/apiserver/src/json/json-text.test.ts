@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeJson, decodeTrustedJson, encodeJson, JsonTextError } from "./json-text.ts";
 
-test("decoding matches JSON.parse on all input that both accept", () => {
-  fc.assert(
-    fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
+test("decoding matches JSON.parse on all input that both accept", async () => {
+  await fc.assert(
+    fc.property(fc.jsonValue({ stringUnit: "binary" }), (value) => {
       const text = JSON.stringify(value);
       if (text.includes("__proto__") || /\d{16}/.test(text)) return;
       assert.deepEqual(decodeJson(text).value, JSON.parse(text));
@@ -13,7 +13,7 @@ test("decoding matches JSON.parse on all input that both accept", () => {
   );
 });
 
-test("any input decodes or throws JsonTextError", () => {
+test("any input decodes or throws JsonTextError", async () => {
   const fragments = fc.constantFrom(
     "{",
     "}",
@@ -33,7 +33,7 @@ test("any input decodes or throws JsonTextError", () => {
     "\\u12",
     "\u0000",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fragments, { maxLength: 12 }), (parts) => {
       const text = parts.join("");
       let expected: unknown;
@@ -49,11 +49,11 @@ test("any input decodes or throws JsonTextError", () => {
   );
 });
 
-test("strings are never mistaken for marked integers", () => {
+test("strings are never mistaken for marked integers", async () => {
   const tricky = fc
     .array(fc.constantFrom("\u0001", "int:", "text:", "5", '"', "\\"), { maxLength: 6 })
     .map((parts) => parts.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(tricky, tricky, (key, content) => {
       const value = { big: 2n ** 60n, [`k${key}`]: content };
       assert.deepEqual(decodeJson(encodeJson(value)).value, value);

@@ -7,7 +7,6 @@ import {
   asObject,
   servedApiVersion,
 } from "../resource/definition.ts";
-import { extended } from "../extended.ts";
 import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import type { StoredRecord } from "../storage/storage.ts";
 import { type ObjectJson, objectJsonOf } from "./object-json.ts";
@@ -117,7 +116,7 @@ function parseStored(resource: ServedResource, record: StoredRecord): ApiObject 
   return {
     apiVersion,
     kind,
-    metadata: extended(metadata, { resourceVersion }),
+    metadata: { ...metadata, resourceVersion },
     ...fields,
   };
 }

@@ -1,4 +1,3 @@
-import { extended } from "../extended.ts";
 import {
   type ApiObject,
   type ResourceDefinition,
@@ -150,7 +149,7 @@ export class ObjectStore {
   ): Promise<ListResult & { readonly objects: readonly StoredObject[] }> {
     const result = await this.listRecords(resource, options);
     const objects = result.records.map((record) => ({ record, object: this.decode(resource, record) }));
-    return extended(result, { objects });
+    return { ...result, objects };
   }
 
   /** Returns all objects of a resource, or those in one namespace, in key order. */
@@ -184,5 +183,5 @@ export function refOf(object: ApiObject): ObjectRef {
 }
 
 export function withRevision(object: ApiObject, revision: Revision): ApiObject {
-  return { ...object, metadata: extended(object.metadata, { resourceVersion: resourceVersionOf(revision) }) };
+  return { ...object, metadata: { ...object.metadata, resourceVersion: resourceVersionOf(revision) } };
 }

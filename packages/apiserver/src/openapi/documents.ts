@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { serverVersion } from "../discovery/health.ts";
 import { hashed, type HashedDocument } from "../http/etag.ts";
 import { encodeJson } from "../json/json-text.ts";
@@ -40,7 +39,7 @@ export class OpenApiDocuments {
   }
 
   #build(key: string, build: () => OpenApiNode): HashedDocument {
-    return getOrInsert(this.#built, key, () => hashed(encodeJson(build())));
+    return this.#built.getOrInsertComputed(key, () => hashed(encodeJson(build())));
   }
 
   #refresh(): void {

@@ -14,7 +14,6 @@ import type { ApiContext } from "../context/api-context.ts";
 import { fieldManagerOf } from "../decoding/write-options.ts";
 import { ownHandler } from "../discovery/own-handlers.ts";
 import { serveDiscovery } from "../discovery/serve-discovery.ts";
-import { extended } from "../extended.ts";
 import { parseApiPath } from "../http/api-path.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { attributesOf, verbOf } from "../http/attributes.ts";
@@ -99,9 +98,10 @@ async function dispatchResource(
   const { group, plural } = resource.definition;
   context.requests.count({ user: user.username, verb, group, resource: plural });
   const scoped = writing.has(verb)
-    ? extended(withWriteRecording(context, { http, query, user }), {
+    ? {
+        ...withWriteRecording(context, { http, query, user }),
         requester: { user, warnings, urlName: path.name },
-      })
+      }
     : context;
   return serveVerb(scoped, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareKeys } from "./key-order.ts";
 import { RecordTree } from "./record-tree.ts";
 import type { Revision, StoredRecord } from "./storage.ts";
@@ -14,8 +14,8 @@ const operation = fc.record({
 });
 
 describe("record tree", () => {
-  test("matches a sorted array and leaves older trees unchanged", () => {
-    fc.assert(
+  test("matches a sorted array and leaves older trees unchanged", async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 1_500 }), (operations) => {
         let tree = RecordTree.empty;
         const model = new Map<string, StoredRecord>();
@@ -61,9 +61,9 @@ describe("record tree", () => {
 });
 
 describe("key order", () => {
-  test("matches UTF-8 byte order", () => {
+  test("matches UTF-8 byte order", async () => {
     const text = fc.string({ unit: "binary", maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         const expected = Buffer.compare(Buffer.from(a), Buffer.from(b));
         assert.equal(Math.sign(compareKeys(a, b)), expected);

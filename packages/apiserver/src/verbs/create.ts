@@ -25,7 +25,6 @@ import {
   validateObject,
 } from "../decoding/prepare-object.ts";
 import { parseWriteOptions } from "../decoding/write-options.ts";
-import { extended } from "../extended.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import type { Warnings } from "../http/warnings.ts";
@@ -162,10 +161,10 @@ function prepareNew(resource: ServedResource, object: ApiObject, identity: Objec
     ...given
   } = object.metadata;
   const { status, ...specified } = object;
-  const metadata = extended(
-    given,
-    definition.rules.tracksGeneration ? extended(identity, { generation: 1 }) : identity,
-  );
+  const metadata = {
+    ...given,
+    ...(definition.rules.tracksGeneration ? { ...identity, generation: 1 } : identity),
+  };
   const keepsStatus =
     status !== undefined && (!version.hasStatus || definition.rules.createsWithStatus === true);
   return defaultWithinLimit(resource, asObject({ ...(keepsStatus ? object : specified), metadata }));

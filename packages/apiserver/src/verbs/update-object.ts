@@ -18,7 +18,6 @@ import {
   defaultWithinLimit,
   validateObject,
 } from "../decoding/prepare-object.ts";
-import { extended } from "../extended.ts";
 import type { Warnings } from "../http/warnings.ts";
 import { needsMigration } from "../objects/conversion.ts";
 import type { ObjectRef, StoredObject } from "../objects/object-store.ts";
@@ -146,7 +145,7 @@ export function withManagedFieldsOf(object: ApiObject, source: ApiObject): ApiOb
   const { managedFields } = source.metadata;
   return {
     ...object,
-    metadata: managedFields === undefined ? metadata : extended(metadata, { managedFields }),
+    metadata: managedFields === undefined ? metadata : { ...metadata, managedFields },
   };
 }
 
@@ -234,7 +233,7 @@ function withValidationOf(resource: ServedResource, target: WriteTarget): Served
 }
 
 function keepServerFields(wanted: ObjectMeta, old: ObjectMeta): ObjectMeta {
-  const kept: { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } = extended(wanted, {});
+  const kept: { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } = { ...wanted };
   for (const field of [
     "uid",
     "creationTimestamp",
@@ -281,7 +280,7 @@ function withField(object: ApiObject, field: string, value: unknown): ApiObject 
   const { [field]: _, ...rest } = object;
   return value === undefined || value === null
     ? (rest as ApiObject)
-    : extended(rest as ApiObject, { [field]: value });
+    : { ...(rest as ApiObject), [field]: value };
 }
 
 function pick(metadata: ObjectMeta, field: keyof ObjectMeta): Partial<ObjectMeta> {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HostRow } from "@meridian/gslb/diagnosis";
 import { Simulation } from "@meridian/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FleetUpdates } from "./fleet-updates.ts";
 
 const { runtime } = new Simulation({ seed: 1 }).node({ name: "console", addresses: ["10.0.0.1"] });
@@ -43,13 +43,13 @@ test("an ID that is unknown, from another process, or older than the remembered 
   assert.deepEqual([data.reset, data.rows], [true, [row("h10001")]]);
 });
 
-test("a reader that skips any changes still ends with the same rows", () => {
+test("a reader that skips any changes still ends with the same rows", async () => {
   const step = fc.record({
     host: fc.constantFrom("a", "b", "c"),
     note: fc.option(fc.string()),
     reads: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const updates = new FleetUpdates(runtime);
       const [expected, seen] = [new Map<string, HostRow>(), new Map<string, HostRow>()];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType, type ConfigMap } from "@meridian/kube";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Informer } from "../informer/informer.ts";
 import { testApi } from "../testing/test-api.ts";
 import { createOrUpdate } from "../writing/create-or-update.ts";
@@ -45,7 +45,7 @@ test("the status, managed fields and needed entries do not count as a truncation
   });
 });
 
-test("truncating the bytes equals truncating the decoded value", () => {
+test("truncating the bytes equals truncating the decoded value", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "é", '"', "\\", ",", ":", "{", "]", '"x1":') });
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -58,7 +58,7 @@ test("truncating the bytes equals truncating the decoded value", () => {
   }));
   const firstEntries = (_key: string, each: object) =>
     each.constructor === Object ? Object.fromEntries(Object.entries(each).slice(0, 2)) : each;
-  fc.assert(
+  await fc.assert(
     fc.property(value, (field) => {
       const expected: unknown = JSON.parse(JSON.stringify({ field }), firstEntries);
       assert.deepEqual(limited({ metadata, spec: { field } })["spec"], expected);

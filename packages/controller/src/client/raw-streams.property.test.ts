@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { objectKey, type KubeObject } from "@meridian/kube";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ContainerScanner } from "./container-scanner.ts";
 import { documentStart } from "./json-stream.ts";
 import { readListStream } from "./list-stream.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SlicedJsonParser } from "./sliced-json.ts";
 
 const parser = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => {} });
@@ -54,7 +54,12 @@ test("an object with thousands of keys is merged in several steps", async () => 
   const entries = Array.from({ length: 20_000 }, (_, at) => [`host-${at}`, at]);
   const text = JSON.stringify(Object.fromEntries(entries));
   let pauses = 0;
-  const counting = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => void pauses++ });
+  const counting = new SlicedJsonParser({
+    monotonicMs: () => 0,
+    sleep: async () => {
+      pauses++;
+    },
+  });
   assert.equal(JSON.stringify(await counting.parse(Buffer.from(text))), text);
   assert.ok(pauses >= 10, `${pauses} pauses`);
 });
@@ -74,7 +79,12 @@ test("the result is frozen at every level only on request", async () => {
 
 test("other work runs between the parts, and documents are parsed one at a time", async () => {
   let pauses = 0;
-  const counting = new SlicedJsonParser({ monotonicMs: () => 0, sleep: async () => void pauses++ });
+  const counting = new SlicedJsonParser({
+    monotonicMs: () => 0,
+    sleep: async () => {
+      pauses++;
+    },
+  });
   const bytes = Buffer.from(JSON.stringify({ items: Array(100).fill("12345678") }));
   const pausesAtEnd = await Promise.all(
     [1, 2].map(() => counting.parse(bytes, { partBytes: 110 }).then(() => pauses)),
@@ -87,7 +97,9 @@ test("with priority, it parses for 10 ms between pauses, and can still be aborte
   const clock = {
     monotonicMs: () => (nowMs += 2),
     sleep: () => assert.fail("waited for other work"),
-    yieldWithPriority: async () => void pauses++,
+    yieldWithPriority: async () => {
+      pauses++;
+    },
   };
   const prioritized = new SlicedJsonParser(clock, { hasPriority: true });
   const value = { items: Array(100).fill("12345678") };

@@ -6,7 +6,7 @@ export interface RunningReconcile {
   readonly taken: TakenKey;
   /** In monotonic milliseconds. */
   readonly startedMs: number;
-  /** Read `signal` only when needed: Node 20 creates it lazily and takes 3 µs, a third of an empty reconcile. */
+  /** Read `signal` only when needed: Node creates it lazily, at a cost that matters in an empty reconcile. */
   readonly stopping: AbortController;
   /** Frees the worker that awaits this reconcile. */
   readonly release: () => void;

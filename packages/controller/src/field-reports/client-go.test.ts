@@ -147,7 +147,7 @@ test("client-go#1330: a hung handler costs one entry per object, which is freed 
       clock: { monotonicMs: () => 0, after: () => () => {} },
       objects: arena,
       stopped: false,
-      onError: assert.fail,
+      onError: (error) => assert.ifError(error),
       onRemove: () => {},
     },
   );

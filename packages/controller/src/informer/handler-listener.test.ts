@@ -72,7 +72,14 @@ for (const [source, delivered] of [
     let calls = 0;
     const clock = { monotonicMs: () => 12 * calls, after: () => () => {} };
     const options = { clock, objects: arena, stopped: false, onError: assert.ifError, onRemove() {} };
-    const listener = new HandlerListener({ onKey: () => void calls++ }, options);
+    const listener = new HandlerListener(
+      {
+        onKey: () => {
+          calls++;
+        },
+      },
+      options,
+    );
     if (source === "a relist") listener.change(changes);
     else if (source === "evictions")
       for (const { key, after } of changes) listener.change([{ key, before: after, after: undefined }]);

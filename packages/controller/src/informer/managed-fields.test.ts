@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ObjectReader } from "../client/object-reader.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
 import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 
 const managedFields = [{ manager: "m", fieldsV1: { "f:data": { ".": {}, 'f:"}]': {} } } }];
 
-test("removing managedFields from JSON bytes matches removing them after decoding", () => {
+test("removing managedFields from JSON bytes matches removing them after decoding", async () => {
   const remover = new JsonManagedFieldsRemover();
   const fields = fc.dictionary(fc.string(), fc.jsonValue(), { maxKeys: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fields,
       fields,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readingOf } from "../client/object-reading.ts";
 import { SlabArena } from "./slab-arena.ts";
 import type { RawObject } from "./raw-object.ts";
@@ -15,8 +15,8 @@ const object = (name: string, size: number): ConfigMap => ({
 
 const newArena = (): SlabArena<ConfigMap> => new SlabArena((value) => value);
 
-test("referenced objects stay intact through any puts and releases", () => {
-  fc.assert(
+test("referenced objects stay intact through any puts and releases", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ name: fc.nat(20), size: fc.nat(9_000), keep: fc.boolean() }), { maxLength: 300 }),
       (steps) => {
@@ -116,6 +116,5 @@ test("the buffer of a large object is freed with its last reference", () => {
   arena.release(large);
   assert.deepEqual(large.decode(), object("large", 200_000));
   arena.release(large);
-  // Node.js 20 leaves it to the garbage collector.
-  assert.equal(encoded.length, "transfer" in ArrayBuffer.prototype ? 0 : large.length);
+  assert.equal(encoded.length, 0);
 });

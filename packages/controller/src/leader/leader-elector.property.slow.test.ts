@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Runtime } from "@meridian/runtime";
 import type { SimNode } from "@meridian/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ElectionHarness, type Runner } from "../testdata/election-harness.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType, type ResourceType } from "@meridian/kube";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
@@ -76,12 +76,12 @@ function look(reading: ObjectReading): void {
   }
 }
 
-test("a corrupt list is either read or rejected with a stream error", () => {
+test("a corrupt list is either read or rejected with a stream error", async () => {
   for (const [name, type] of [
     ["configMaps", configMapType],
     ["deployments", deploymentType],
   ] as const) {
-    fc.assert(
+    await fc.assert(
       fc.property(damages, steps, (all, step) => {
         const bytes = damaged(recordedResponses.lists[name].protobuf, all);
         const reader = protobuf.of(type)?.listReader(look);
@@ -93,8 +93,8 @@ test("a corrupt list is either read or rejected with a stream error", () => {
   }
 });
 
-test("a corrupt watch is either read or rejected with a stream error", () => {
-  fc.assert(
+test("a corrupt watch is either read or rejected with a stream error", async () => {
+  await fc.assert(
     fc.property(damages, steps, (all, step) => {
       const bytes = damaged(recordedResponses.watch.protobuf, all);
       const reader = protobuf.of(configMapType)?.watchReader((event) => {
@@ -107,8 +107,8 @@ test("a corrupt watch is either read or rejected with a stream error", () => {
   );
 });
 
-test("arbitrary bytes are either read or rejected with a stream error", () => {
-  fc.assert(
+test("arbitrary bytes are either read or rejected with a stream error", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), steps, (bytes, step) => {
       const format = protobuf.of(deploymentType);
       assert.ok(format !== undefined);

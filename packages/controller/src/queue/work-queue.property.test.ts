@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { NaiveQueue } from "../testdata/naive-queue.ts";
 import { DelayedKeys } from "./delayed-keys.ts";
 import { WorkQueue } from "./work-queue.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Fifo } from "./fifo.ts";
 import { mergeAdds } from "./pending-add.ts";
 import { WorkQueue } from "./work-queue.ts";
@@ -224,8 +224,8 @@ test("shutDown with drop empties the queue and wakes waiting workers", async () 
   assert.equal(await other.take(), undefined);
 });
 
-test("Fifo keeps its order for any interleaving of push and shift", () => {
-  fc.assert(
+test("Fifo keeps its order for any interleaving of push and shift", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 300 }), (adds) => {
       const list = new Fifo<number>();
       const model: number[] = [];

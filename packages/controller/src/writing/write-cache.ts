@@ -7,7 +7,6 @@ import {
   type ObjectMeta,
   type ResourceType,
 } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 
 /** The desired and the stored state of an object after a write. */
 interface CachedWrite {
@@ -29,7 +28,7 @@ export class WriteCache {
 
   /** Returns the client's cache, which lives as long as the client. */
   static of(client: object): WriteCache {
-    return getOrInsert(byClient, client, () => new WriteCache());
+    return byClient.getOrInsertComputed(client, () => new WriteCache());
   }
 
   /** Whether writing `wanted` over `current` would change nothing. */

@@ -84,7 +84,9 @@ async function serveTcp(
     onConnection(connection) {
       counts.opened++;
       onConnection(connection);
-      const end = (): void => void counts.ended++;
+      const end = (): void => {
+        counts.ended++;
+      };
       serve(connection).then(end, end);
     },
   });

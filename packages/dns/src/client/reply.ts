@@ -1,5 +1,4 @@
 import type { Endpoint } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { rcodeToText, typeFromText, typeToText } from "../message/codes.ts";
 import type { Message, MessageRecord } from "../message/message.ts";
 import { foldNameText } from "../name/name.ts";
@@ -50,8 +49,8 @@ function followChain(
   const byOwner = new Map<string, MessageRecord[]>();
   const folded = new Map<string, string>();
   for (const record of records) {
-    const owner = getOrInsert(folded, record.name, () => foldNameText(record.name));
-    getOrInsert(byOwner, owner, (): MessageRecord[] => []).push(record);
+    const owner = folded.getOrInsertComputed(record.name, () => foldNameText(record.name));
+    byOwner.getOrInsertComputed(owner, (): MessageRecord[] => []).push(record);
   }
   const seen = new Set([name]);
   for (let step = 0; step < chainStepsMax; step++) {

@@ -1,5 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
-
 const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
@@ -7,7 +5,7 @@ const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
  * listener, because Node searches the listeners to add or remove one, and hundreds of queries can have the same signal.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
-  const callbacks = getOrInsert(callbacksBySignal, signal, () => new Set<() => void>());
+  const callbacks = callbacksBySignal.getOrInsertComputed(signal, () => new Set<() => void>());
   if (callbacks.size === 0) signal.addEventListener("abort", callAll);
   callbacks.add(callback);
   return () => {

@@ -90,10 +90,10 @@ test("PEM keys are read from PKCS #8 and SEC 1, and must use P-256", () => {
   const fields = { secureEntryPoint: false, times: { publish: 0, activate: 0 } };
   const pair = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const [pkcs8, sec1] = (["pkcs8", "sec1"] as const).map((type) =>
-    keyFromPem(pair.privateKey.export({ format: "pem", type }) as string, fields),
+    keyFromPem(pair.privateKey.export({ format: "pem", type }), fields),
   );
   assert.deepEqual(pkcs8, sec1);
-  const other = generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" }) as string;
+  const other = generateKeyPairSync("ed25519").privateKey.export({ format: "pem", type: "pkcs8" });
   assert.throws(() => keyFromPem(other, fields), { code: "BadKey" });
   assert.throws(() => keyFromPem("nothing", fields), { code: "BadKey" });
 });

@@ -1,5 +1,4 @@
 import { createPrivateKey, sign, type KeyObject } from "node:crypto";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { typeCdnskey, typeCds, typeDnskey } from "../message/type-numbers.ts";
 import { foldName, type Name } from "../name/name.ts";
 import type { CanonicalSet } from "./canonical-set.ts";
@@ -121,7 +120,7 @@ export class RecordSigner {
 
   #load(keys: readonly SigningKey[]): LoadedKey[] {
     return keys.map((key) =>
-      getOrInsert(this.#loaded, key, () => ({ tag: keyTagOf(dnskeyOf(key)), key: privateKeyOf(key) })),
+      this.#loaded.getOrInsertComputed(key, () => ({ tag: keyTagOf(dnskeyOf(key)), key: privateKeyOf(key) })),
     );
   }
 }

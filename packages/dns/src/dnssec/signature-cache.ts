@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { CanonicalSet } from "./canonical-set.ts";
 
 export interface SignedSet {
@@ -61,7 +60,7 @@ export class SignatureCache {
 
   /** Stores signatures, replacing any entry with the same hash. */
   store(set: CanonicalSet, signed: SignedSet): void {
-    const signerId = getOrInsert(this.#signerIds, signed.signer, () => ++this.#signerCount);
+    const signerId = this.#signerIds.getOrInsertComputed(signed.signer, () => ++this.#signerCount);
     if (this.#young.add(set, signed, signerId)) return;
     const next = this.#old.usedBytes === 0 ? new Generation(this.#bytesMax / 2) : this.#old;
     next.clear();

@@ -16,7 +16,9 @@ const networksOf = (length: number, places: number) =>
 /** Counts the pauses that do not announce an allocation. */
 async function pausesOf(inputs: Omit<GeoInputs, "fields">): Promise<number> {
   let pauses = 0;
-  await compileGeo({ fields, ...inputs }, async (nextBytes) => void (nextBytes === undefined && pauses++));
+  await compileGeo({ fields, ...inputs }, async (nextBytes) => {
+    if (nextBytes === undefined) pauses++;
+  });
   return pauses;
 }
 

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { GeoMap } from "./geo-map.ts";
 import type { GeoNetwork } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
@@ -167,7 +166,7 @@ class PlaceTable {
   /** Merges two places. `upper` wins, and `lower` fills in its missing values. */
   readonly join = (lower: number, upper: number): number => {
     const key = `${lower} ${upper}`;
-    return getOrInsert(this.#joined, key, () => {
+    return this.#joined.getOrInsertComputed(key, () => {
       const below = this.at(lower);
       const { values, tags } = this.at(upper);
       return this.add({ values: values.map((value, index) => value ?? below.values[index]), tags });

@@ -1,5 +1,4 @@
 import { splitList } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { isYamlNull, readYaml, YamlError, type YamlEntry, type YamlNode } from "@meridian/runtime/yaml";
 import { networkFromText, type GeoNetwork } from "./geo-network.ts";
 
@@ -172,7 +171,7 @@ class MapReader {
       this.#report(entry, `${field} has more than ${tagListLengthMax} characters of geo tags; list fewer`);
       return [];
     }
-    const tags = getOrInsert(this.#tagLists, text, () => splitList(text));
+    const tags = this.#tagLists.getOrInsertComputed(text, () => splitList(text));
     // After a colon, it makes YAML read a field and its value as one string.
     if (tags.some((tag) => tag.includes("\u00a0")))
       this.#report(entry, `${field} has a non-breaking space (U+00A0); replace it with a plain space`);

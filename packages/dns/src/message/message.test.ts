@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DnsError } from "../dns-error.ts";
 import { concat, hex } from "../testdata/case-zone.ts";
 import { foldTypeText, typeFromText } from "./codes.ts";
@@ -133,7 +133,7 @@ test("normalizes TYPEnnn to the type's mnemonic", () => {
     assert.throws(() => foldTypeText(text), { code: "BadRecord" });
 });
 
-test("property: any valid RDATA round-trips through presentation format", () => {
+test("property: any valid RDATA round-trips through presentation format", async () => {
   const names = ["00", "0161 00", "03 2e5c22 00", "01 40 02 ff00 00"].map(hex);
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 5 }),
@@ -148,7 +148,7 @@ test("property: any valid RDATA round-trips through presentation format", () => 
     .array(piece, { maxLength: 7 })
     .map((pieces) => Uint8Array.from(pieces.flatMap((part) => [...part])));
   let read = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...typesWithFields), octets, (name, rdata) => {
       const type = typeFromText(name);
       let text: string;
@@ -172,13 +172,13 @@ test("property: any valid RDATA round-trips through presentation format", () => 
   assert.ok(read > 1_000, `only ${read} of the octets were data of their type`);
 });
 
-test("property: parsing any text as RDATA terminates, and succeeds or throws DnsError", () => {
+test("property: parsing any text as RDATA terminates, and succeeds or throws DnsError", async () => {
   const type = fc.constantFrom("A", "MX", "TXT", "SOA", "CAA", "HTTPS", "NSEC", "TYPE9");
   const text = fc.oneof(
     fc.string({ unit: "binary" }),
     fc.constantFrom("\f", "\v", "\u00a0", "a\u2003b", "\\", "1 . alpn=\\"),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(type, text, (name, data) => {
       try {
         rdataFromText(typeFromText(name), data);
@@ -263,8 +263,8 @@ test("a name can have 128 compression pointers, and no more", () => {
   assert.throws(() => parseMessage(chained(129)), /over 128 compression pointers/);
 });
 
-test("property: parsing any bytes returns a message or throws DnsError", () => {
-  fc.assert(
+test("property: parsing any bytes returns a message or throws DnsError", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (octets) => {
       try {
         parseMessage(octets);
@@ -284,7 +284,7 @@ test("compression keeps the case of each name", () => {
   assert.deepEqual(parsed.answers, answers);
 });
 
-test("property: composed messages round-trip through the parser", () => {
+test("property: composed messages round-trip through the parser", async () => {
   const label = fc.stringMatching(/^[a-zA-Z0-9_*-]{1,20}$/);
   const name = fc.array(label, { minLength: 1, maxLength: 5 }).map((labels) => labels.join("."));
   const data = fc.oneof(
@@ -313,7 +313,7 @@ test("property: composed messages round-trip through the parser", () => {
     .tuple(name, data)
     .map(([owner, [type, text]]) => ({ name: owner, type, class: 1, ttl: 5, data: text }));
   const records = fc.array(record, { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(fc.nat(65535), name), records, records, ([id, asked], ...[answers, authority]) => {
       const message = { id, questions: [{ name: asked, type: "A", class: 1 }], answers, authority };
       const parsed = parseMessage(composeMessage(message));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { OctetReader } from "./octets.ts";
 import { base64Rest, characterStrings, hexRest, longText, typeBitmap } from "./rdata-field.ts";
 import { rdataFromText, rdataInMessageToWire, rdataNames } from "./rdata.ts";
@@ -16,8 +16,8 @@ function endOrError(octets: Uint8Array, read: (reader: OctetReader) => unknown):
   }
 }
 
-test("skipping a field validates it exactly as converting it to text does", () => {
-  fc.assert(
+test("skipping a field validates it exactly as converting it to text does", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ max: 3 }), (octets) => {
       for (const { skip, toText } of [base64Rest, characterStrings, hexRest, longText, typeBitmap])
         assert.equal(endOrError(octets, skip!), endOrError(octets, toText));

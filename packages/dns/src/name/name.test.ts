@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DnsError } from "../dns-error.ts";
 import { LookupName } from "./lookup-name.ts";
 import {
@@ -84,15 +84,15 @@ test("counts labels and finds parent names", () => {
   assert.equal(parentName(nameFromText(".")), undefined);
 });
 
-test("property: any labels round-trip through text, and any text parses or throws DnsError", () => {
+test("property: any labels round-trip through text, and any text parses or throws DnsError", async () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 63 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(label, { maxLength: 3 }), (labels) => {
       const wire = Uint8Array.from([...labels.flatMap((part) => [part.length, ...part]), 0]);
       assert.deepEqual(nameFromText(nameToText(wire)), wire);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       try {
         nameFromText(text);
@@ -103,9 +103,9 @@ test("property: any labels round-trip through text, and any text parses or throw
   );
 });
 
-test("property: each suffix of a lookup name has the same hash as that name alone", () => {
+test("property: each suffix of a lookup name has the same hash as that name alone", async () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(label, { minLength: 1, maxLength: 6 }), fc.integer(), (labels, seed) => {
       const wire = Uint8Array.from([...labels.flatMap((part) => [part.length, ...part]), 0]);
       const whole = new LookupName(seed | 0);
@@ -121,9 +121,9 @@ test("property: each suffix of a lookup name has the same hash as that name alon
   );
 });
 
-test("property: reading a lookup name by words at any alignment equals reading it by bytes", () => {
+test("property: reading a lookup name by words at any alignment equals reading it by bytes", async () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 63 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(label, { maxLength: 4 }), fc.nat(7), fc.nat(4), (labels, before, after) => {
       const wire = Uint8Array.from([...labels.flatMap((part) => [part.length, ...part]), 0]);
       fc.pre(wire.length <= 255);

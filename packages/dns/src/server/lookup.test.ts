@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseMessage, type MessageRecord } from "../message/message.ts";
 import { exchange, question, fixedRandom } from "../testdata/case-zone.ts";
 import { naiveAnswer, type NaiveAnswer, type NaiveRecord } from "../testdata/naive-lookup.ts";
@@ -89,8 +89,8 @@ function served(authority: Authority, asked: readonly string[], type: string): N
 const asked = fc.array(label, { minLength: 1, maxLength: 5 });
 const type = fc.constantFrom("A", "TXT", "CNAME", "MX", "NS");
 
-test("property: any small zone answers like a reference implementation of RFC 1034 and RFC 4592", () => {
-  fc.assert(
+test("property: any small zone answers like a reference implementation of RFC 1034 and RFC 4592", async () => {
+  await fc.assert(
     fc.property(
       zoneRecords,
       fc.array(fc.tuple(asked, type), { minLength: 1, maxLength: 20 }),
@@ -110,9 +110,9 @@ test("property: any small zone answers like a reference implementation of RFC 10
   );
 });
 
-test("property: a zone built incrementally answers like one built at once", () => {
+test("property: a zone built incrementally answers like one built at once", async () => {
   const step = fc.record({ remove: fc.array(owner, { maxLength: 3 }), put: zoneRecords });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 1, maxLength: 5 }),
       fc.array(fc.tuple(asked, type), { maxLength: 20 }),

@@ -238,7 +238,7 @@ test("a PROXY header precedes the TLS handshake, and is required from a proxy", 
 test("sends all responses after the client half-closes", async () => {
   const socket = connectTcp({ host: address, port: ports.plain, allowHalfOpen: true });
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk));
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk));
   socket.end(concat(...Array.from({ length: 500 }, () => toFrame(question("many.p.test", "A")))));
   await once(socket, "end");
   let octets = 0;

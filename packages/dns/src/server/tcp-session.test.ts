@@ -5,8 +5,6 @@ import { toFrame } from "../message/frame-reader.ts";
 import { ProxySources } from "./proxy-sources.ts";
 import { TcpSessions, type TcpSessionsOptions } from "./tcp-sessions.ts";
 
-/** The length of a buffer after `freeBytes`. Node.js 20 leaves it to the garbage collector. */
-const freed = (length: number): number => ("transfer" in ArrayBuffer.prototype ? 0 : length);
 const message = new Uint8Array(10_000).fill(7);
 
 /** Opens a connection whose client does not read, and sends it `message` in two parts. */
@@ -45,9 +43,9 @@ for (const event of ["onDrain", "onClose"] as const) {
       requests: () => undefined,
     });
     const lengths = () => [...inputs, ...queued].map(({ buffer }) => buffer.byteLength);
-    assert.deepEqual(lengths(), [freed(10_000), 5_002]);
+    assert.deepEqual(lengths(), [0, 5_002]);
     sink[event]();
-    assert.deepEqual(lengths(), [freed(10_000), freed(5_002)]);
+    assert.deepEqual(lengths(), [0, 0]);
   });
 }
 

@@ -124,7 +124,9 @@ test("updates the advertised keepalive timeout without notifying worker threads"
   const { authority, connect } = await start({ tcp: { idleMs: 5_000, connectionsMax: 2 } });
   assert.equal(authority.tcpIdleMs, 5_000);
   let shared = 0;
-  authority.onShareChanged = () => void shared++;
+  authority.onShareChanged = () => {
+    shared++;
+  };
   await connect();
   await connect();
   assert.equal(authority.tcpIdleMs, 3_000);

@@ -363,7 +363,9 @@ test("adopting a very different zone swaps its memory and notifies observers and
   const deltas: ZoneDelta[] = [];
   using _listening = secondary.zone.observe((delta) => void deltas.push(delta));
   let shared = 0;
-  authority.onShareChanged = () => void shared++;
+  authority.onShareChanged = () => {
+    shared++;
+  };
   const large = parseZoneFile(
     `$ORIGIN p.test.\n@ 60 SOA ns host 7 60 10 300 30\n@ 60 NS ns2\n${Array.from({ length: 5_000 }, (_, index) => `n${index} 60 A 192.0.2.1`).join("\n")}\n`,
     { hashSeed: authority.hashSeed },

@@ -172,7 +172,9 @@ test("the process's memory is measured throughout a transfer, a save and a load"
   const zone = makeLargeZone();
   await primaryNode(sim, 2, zone);
   let checks = 0;
-  const checkMemory = (): void => void checks++;
+  const checkMemory = (): void => {
+    checks++;
+  };
   const memory = new TransferMemory({ limitBytes: () => Infinity, remedy: "", checkMemory });
   const assertMeasured = (work: string): void => {
     assert.ok(checks >= 10 && checks <= 30, `${checks} checks in a ${work} of 3 MiB`);

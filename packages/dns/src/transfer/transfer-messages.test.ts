@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseMessage } from "../message/message.ts";
 import { nameFromText, nameToText } from "../name/name.ts";
 import { rdataFromText } from "../message/rdata.ts";
@@ -113,7 +113,7 @@ test("only the types of RFC 1035 have their names compressed", () => {
   );
 });
 
-test("random records with deep names round-trip with their case preserved", () => {
+test("random records with deep names round-trip with their case preserved", async () => {
   const label = fc.stringMatching(/^[abA*]{1,3}$/);
   const name = fc.array(label, { maxLength: 100 }).map((labels) => [...labels, "p", "test"].join("."));
   const records = fc.array(
@@ -124,7 +124,7 @@ test("random records with deep names round-trip with their case preserved", () =
     ),
     { minLength: 1, maxLength: 200 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(records, (list) => {
       assert.deepEqual(plain(unpack(pack(list))), plain(list));
       for (const message of pack(list)) assert.ok(message.length <= 0x4000);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ReusedClient } from "@meridian/runtime";
 import { finish } from "@meridian/runtime/internal";
 import { Simulation } from "@meridian/runtime/sim";

@@ -1,5 +1,4 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { nameFromText, type Name } from "../name/name.ts";
 import type { TsigKey } from "./tsig-key.ts";
 
@@ -16,7 +15,7 @@ const preparedKeys = new WeakMap<TsigKey, PreparedKey>();
 
 /** Converts a key and caches the result for its lifetime, which halves the time to sign a small message. */
 export function preparedKey(key: TsigKey): PreparedKey {
-  return getOrInsert(preparedKeys, key, () => ({
+  return preparedKeys.getOrInsertComputed(key, () => ({
     hash: key.algorithm.slice("hmac-".length),
     secret: createSecretKey(key.secret),
     name: nameFromText(key.name),

@@ -202,7 +202,7 @@ export class UpdateServer implements AsyncDisposable {
    * @throws DnsError `BadName` or `BadRecord` if a rule is invalid
    */
   static checkRules(origin: string, rules: readonly UpdateRule[]): void {
-    void new UpdatePolicy(origin, rules);
+    new UpdatePolicy(origin, rules);
   }
 
   /**

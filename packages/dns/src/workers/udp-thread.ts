@@ -38,7 +38,7 @@ export class UdpThread {
     });
     this.#worker = worker;
     this.ended = new Promise((resolve) => {
-      worker.on("error", (error) => (this.#failure = error));
+      worker.on("error", (error: Error) => (this.#failure = error));
       worker.on("exit", (code) => {
         this.hasEnded = true;
         this.#cancelProgressCheck?.();

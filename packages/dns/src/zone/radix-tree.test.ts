@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LookupName } from "../name/lookup-name.ts";
 import { nameFromText } from "../name/name.ts";
 import { authorityOf, describe, exchange, loadZone, question } from "../testdata/case-zone.ts";
@@ -11,7 +11,7 @@ const changesOf = (names: readonly string[], exists = true) =>
   new Map(names.map((name) => [name, exists ? [{ name, type: "A", ttl: 1, data: ["192.0.2.1"] }] : []]));
 const suffixesOf = (name: string) => name.split(".").map((_, at, labels) => labels.slice(at).join("."));
 
-test("after any changes, exactly the owners and their ancestors exist, in the fewest nodes", () => {
+test("after any changes, exactly the owners and their ancestors exist, in the fewest nodes", async () => {
   // The last two labels end with the wire format of the first two.
   const label = fc.constantFrom("a", "*", "a", "b\\001a", "\\001*");
   const name = fc.array(label, { minLength: 1, maxLength: 6 }).map((labels) => `${labels.join(".")}.test`);
@@ -46,7 +46,7 @@ test("after any changes, exactly the owners and their ancestors exist, in the fe
       }
     }
   });
-  fc.assert(property, { numRuns: 60, seed: 1 });
+  await fc.assert(property, { numRuns: 60, seed: 1 });
 });
 
 for (const label of ["a.", "*."])

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { secondsFromText } from "./file-record.ts";
 import { parseZoneFile, ZoneFileReader } from "./zone-file.ts";
 
@@ -286,7 +286,7 @@ test("an SOA of another zone is one error, which names a missing trailing dot", 
     assert.deepEqual(parseZoneFile(`${start} ${rest}`, { origin: "z.org" }).problems, [{ line: 1, message }]);
 });
 
-test("property: any text yields a zone or problems, and never throws", () => {
+test("property: any text yields a zone or problems, and never throws", async () => {
   const piece = fc.oneof(
     fc.constantFrom(
       "@",
@@ -314,7 +314,7 @@ test("property: any text yields a zone or problems, and never throws", () => {
     ),
     fc.string({ unit: "binary", maxLength: 5 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 40 }), (pieces) => {
       const result = parseZoneFile(head + pieces.join(" "));
       assert.ok(result.zone !== undefined || result.problems.length > 0);

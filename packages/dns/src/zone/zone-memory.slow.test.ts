@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Clock } from "@meridian/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { octetsKey } from "../message/octets.ts";
 import { Arena } from "./arena.ts";
 import type { RecordSet } from "./record-set.ts";
@@ -26,9 +26,9 @@ const keyOf = ({ owner, type, ttl, rdata }: WireRecord): string =>
   `${octetsKey(owner)} ${type} ${ttl} ${octetsKey(rdata)}`;
 const contentOf = (zone: Zone): string => JSON.stringify([...zone.recordSets()]);
 
-test("property: arena blocks never overlap, and freed blocks are reused", () => {
+test("property: arena blocks never overlap, and freed blocks are reused", async () => {
   const step = fc.record({ words: fc.integer({ min: 1, max: 3_000 }), freed: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const arena = new Arena(80);
       const blocks: { readonly at: number; readonly words: number; readonly mark: number }[] = [];
@@ -103,8 +103,8 @@ function setsOf(
   ];
 }
 
-test("property: deltas transform each version into the next, and snapshots do not change", () => {
-  fc.assert(
+test("property: deltas transform each version into the next, and snapshots do not change", async () => {
+  await fc.assert(
     fc.property(
       fc.array(batch, { minLength: 1, maxLength: 12 }),
       fc.nat(11),

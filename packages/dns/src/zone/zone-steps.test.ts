@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Authority } from "../server/authority.ts";
 import { exchange, fixedRandom, question } from "../testdata/case-zone.ts";
 import type { ZoneDelta } from "./wire-record.ts";
@@ -56,14 +56,14 @@ test("compacting releases the memory of removed names, and changes nothing else"
   assert.deepEqual([sparse.state(), deltas.length], [plain.state(), 1]);
 });
 
-test("compacting in steps keeps the changes that are made between them", () => {
+test("compacting in steps keeps the changes that are made between them", async () => {
   const data = Array.from({ length: 7 }, (_, at) => `192.0.2.${at} 6 65535`);
   const owners = Array.from({ length: 80 }, (_, at) => `h${at}.test`);
   const large = servedZone().zone.prepare(
     new Map(owners.map((name) => [name, [{ name, type: "WKS", ttl: 1, data }]])),
   );
   const change = fc.tuple(fc.constantFrom(...names), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 30 }), (changes) => {
       const [sparse, plain] = [servedZone(), servedZone()];
       for (const { zone } of [sparse, plain]) {
@@ -82,9 +82,9 @@ test("compacting in steps keeps the changes that are made between them", () => {
   );
 });
 
-test("a replacement in steps has the answers and delta of one made in its last step", () => {
+test("a replacement in steps has the answers and delta of one made in its last step", async () => {
   const change = fc.tuple(fc.constantFrom(...names), fc.boolean());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.tuple(fc.array(change), fc.array(change), fc.array(fc.option(change, { freq: 2 })), fc.nat(2)),
       ([initial, changed, between, observedAt]) => {

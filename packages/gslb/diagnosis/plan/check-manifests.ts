@@ -9,7 +9,6 @@ import {
   type Json,
   type KubeObject,
 } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { overriddenPrimaryWarnings, parseGslbPolicy } from "../../src/decide/gslb-policy.ts";
 import type { Drain } from "../../src/decide/traffic/traffic-state.ts";
 import { annotatedIngress } from "../../src/ingresses/annotated-ingress.ts";
@@ -101,7 +100,7 @@ export function checkManifests(manifests: readonly PlanManifest[], now = 0): Che
     const hostProblems = servers.flatMap(({ host }) => {
       const problem = balancedHostProblem(host);
       if (problem !== undefined) return `host ${host} is invalid: ${problem}`;
-      const owner = isCanary ? key : getOrInsert(owners, canonicalName(host), () => key);
+      const owner = isCanary ? key : owners.getOrInsertComputed(canonicalName(host), () => key);
       return owner === key ? [] : `host ${host} is also used by Gslb ${owner}; remove it from one of the two`;
     });
     const tooComplex = outcome.kind === "failed" && outcome.reason === "TooComplex" ? [outcome.message] : [];
@@ -133,8 +132,11 @@ export function checkManifests(manifests: readonly PlanManifest[], now = 0): Che
       move,
       source: `ConfigMap ${objectKey(object.metadata)}`,
     };
-    const admit = getOrInsert(admissions, geoTag, drainAdmission);
-    if ((until ?? Infinity) <= now || getOrInsert(admitted, `${geoTag} ${drain.source}`, () => admit(drain)))
+    const admit = admissions.getOrInsertComputed(geoTag, drainAdmission);
+    if (
+      (until ?? Infinity) <= now ||
+      admitted.getOrInsertComputed(`${geoTag} ${drain.source}`, () => admit(drain))
+    )
       return [drain];
     report(source, "error", [drainLimitProblem(drain)]);
     return [];
@@ -168,7 +170,7 @@ function rejections(object: KubeObject): readonly string[] {
   const apiVersions = definitions.map(({ spec }) => `${spec.group}/${spec.versions[0]!.name}`);
   const definition = definitions[apiVersions.indexOf(object.apiVersion)];
   if (definition === undefined) return [`apiVersion is ${object.apiVersion}; it must be ${apiVersions[0]}`];
-  const schema = getOrInsert(schemas, object.apiVersion, () =>
+  const schema = schemas.getOrInsertComputed(object.apiVersion, () =>
     compileSchema(definition.spec.versions[0]!.schema!.openAPIV3Schema!),
   );
   const { status: _ignored, ...given } = object as Gslb;

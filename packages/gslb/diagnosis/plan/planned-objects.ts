@@ -8,7 +8,6 @@ import {
   type EndpointSlice,
   type KubeObject,
 } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import * as v from "valibot";
 import { serviceKeyOf } from "../../src/cache/cache-transforms.ts";
 import type { BackendState, ServiceRef } from "../../src/decide/gslb-snapshot.ts";
@@ -120,7 +119,7 @@ export class PlannedObjects implements ReferenceSource {
   }
 
   #objects<T extends KubeObject>(kind: ObjectKind<T>): ReadonlyMap<string, T> {
-    return getOrInsert(this.#byKind, kindName(kind), () => {
+    return this.#byKind.getOrInsertComputed(kindName(kind), () => {
       const objects = new Map(
         this.#live.of(kind).objects.map((object) => [objectKey(object.metadata), object]),
       );
@@ -136,10 +135,10 @@ export class PlannedObjects implements ReferenceSource {
     kind: ObjectKind<T>,
     keysOf: (object: T) => readonly string[],
   ): ReadonlyMap<string, readonly T[]> {
-    return getOrInsert(this.#indexes, kindName(kind), () => {
+    return this.#indexes.getOrInsertComputed(kindName(kind), () => {
       const index = new Map<string, T[]>();
       for (const object of this.#objects(kind).values())
-        for (const key of keysOf(object)) getOrInsert(index, key, () => []).push(object);
+        for (const key of keysOf(object)) index.getOrInsertComputed(key, () => []).push(object);
       return index;
     }) as ReadonlyMap<string, readonly T[]>;
   }

@@ -1,7 +1,6 @@
 import { EventEmitter } from "node:events";
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual, parseObjectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import {
   challengeChecker,
   challengePrefix,
@@ -327,7 +326,7 @@ export class Challenges extends EventEmitter<ChallengesEvents> {
       const planned = this.#planZone(zone, zones, index);
       this.#zones.set(zone, planned);
       for (const name of changedKeys(before, planned.published)) {
-        getOrInsert(this.#unpublished, zone, () => new Set<string>()).add(name);
+        this.#unpublished.getOrInsertComputed(zone, () => new Set<string>()).add(name);
         names.push(name);
       }
     }

@@ -1,6 +1,5 @@
 import type { RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { ancestorsOf } from "../decide/acme-challenge.ts";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import type { Claim } from "../publish/record-claims.ts";
@@ -69,7 +68,7 @@ export class SurroundingRecords {
     const { sets, missing } = this.#wildcardAbove(name);
     if (missing.length === 0) return new Map();
     const wildcard = sets[0]!.name;
-    const full = getOrInsert(this.#copied, wildcard, () => this.#resolve(wildcard, (claim) => claim));
+    const full = this.#copied.getOrInsertComputed(wildcard, () => this.#resolve(wildcard, (claim) => claim));
     const owners = missing.flatMap((above) => [above, `*.${above}`]);
     return new Map(owners.map((owner) => [owner, full.map((set) => ({ ...set, name: owner }))]));
   }
@@ -78,7 +77,7 @@ export class SurroundingRecords {
   copyBytes(name: string): number {
     const { sets, missing } = this.#wildcardAbove(name);
     if (missing.length === 0) return 0;
-    const bytes = getOrInsert(this.#wildcardBytes, sets, () => 4 * this.#sizeOf(sets));
+    const bytes = this.#wildcardBytes.getOrInsertComputed(sets, () => 4 * this.#sizeOf(sets));
     return 2 * missing.length * (nameBytes(missing[0]!) + bytes);
   }
 
@@ -111,7 +110,7 @@ export class SurroundingRecords {
   #setsOf(name: string, depth = 0): readonly RecordSet[] {
     const isDefined = this.#index.claimsAt(name).length > 0;
     if (isDefined || depth <= trackedDepth)
-      return getOrInsert(this.#seen, name, () => (isDefined ? this.#resolve(name) : []));
+      return this.#seen.getOrInsertComputed(name, () => (isDefined ? this.#resolve(name) : []));
     this.#hasUntracked = true;
     return [];
   }
@@ -130,7 +129,7 @@ export class SurroundingRecords {
   }
 
   #exists(name: string): boolean {
-    return getOrInsert(this.#existence, name, () =>
+    return this.#existence.getOrInsertComputed(name, () =>
       this.#subtree(name).some((below) => this.#setsOf(below).length > 0),
     );
   }
@@ -142,7 +141,8 @@ export class SurroundingRecords {
     if (!this.#expanded.has(parent)) {
       this.#expanded.add(parent);
       for (const below of this.#subtree(parent))
-        if (below !== parent) getOrInsert(this.#subtrees, childTowards(below, parent), () => []).push(below);
+        if (below !== parent)
+          this.#subtrees.getOrInsertComputed(childTowards(below, parent), () => []).push(below);
     }
     return this.#subtrees.get(name) ?? [];
   }

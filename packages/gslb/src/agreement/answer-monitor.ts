@@ -1,7 +1,7 @@
 import { WorkSlices } from "@meridian/dns";
 import { deepEqual, findCondition } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { backgroundClock, getOrInsert } from "@meridian/runtime/internal";
+import { backgroundClock } from "@meridian/runtime/internal";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { pollingIntervalMs } from "../config/operator-config.ts";
 import { describeDifference } from "../decide/describe-difference.ts";
@@ -125,7 +125,7 @@ export class AnswerMonitor {
   }
 
   #monitored(zone: string): MonitoredZone {
-    return getOrInsert(this.#zones, zone, () => {
+    return this.#zones.getOrInsertComputed(zone, () => {
       const agreement = new ZoneAgreement({
         clock: this.#runtime.clock,
         zone,

@@ -1,4 +1,4 @@
-import { getOrInsert, unsliced } from "@meridian/runtime/internal";
+import { unsliced } from "@meridian/runtime/internal";
 import { stringsOf } from "../protocol/txt-data.ts";
 import type { HostAnswer } from "./host-answer.ts";
 
@@ -119,7 +119,7 @@ function fieldsOf(data: string): ReadonlyMap<string, readonly string[]> {
     const [, key, encoded = ""] = stringPattern.exec(text) ?? [];
     const value = decoded(encoded);
     if (key !== undefined && value !== undefined)
-      getOrInsert(fields, key, (): string[] => []).push(unsliced(value));
+      fields.getOrInsertComputed(key, (): string[] => []).push(unsliced(value));
   }
   return fields;
 }

@@ -1,5 +1,4 @@
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { decisionOf } from "../decide/decision-record.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { SharedValues } from "../decide/shared-values.ts";
@@ -120,7 +119,7 @@ export class LocalAnswers {
   #passToNextOwner(host: string): void {
     const key = this.#inputs.publisher.claimsAt(host).find(isPlain)?.key;
     if (key === undefined) return;
-    getOrInsert(this.#hostsByKey, key, (): string[] => []).push(host);
+    this.#hostsByKey.getOrInsertComputed(key, (): string[] => []).push(host);
     this.#dirty.add(key);
   }
 

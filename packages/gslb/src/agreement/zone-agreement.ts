@@ -1,5 +1,4 @@
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { namedHostsMax, type Difference, type PeerDifference } from "../decide/difference.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { AnswerTree } from "./answer-tree.ts";
@@ -85,7 +84,7 @@ export class ZoneAgreement {
       for (const each of comparison.lasting()) {
         const { host, difference } = each;
         if (host !== undefined) byHost.set(host, [...(byHost.get(host) ?? []), difference]);
-        getOrInsert(byDifference, JSON.stringify(difference), (): HostDifference[] => []).push(each);
+        byDifference.getOrInsertComputed(JSON.stringify(difference), (): HostDifference[] => []).push(each);
         yield;
       }
       const groups = Array.from(byDifference.values(), (group) => ({
@@ -141,7 +140,7 @@ export class ZoneAgreement {
 
   #member(peer: string): Member {
     const { clock, zone, geoTag: self, tree, fetch, lagMs } = this.#options;
-    return getOrInsert(this.#members, peer, () => {
+    return this.#members.getOrInsertComputed(peer, () => {
       const comparison = new PeerComparison({
         clock,
         zone,

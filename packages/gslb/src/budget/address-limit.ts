@@ -1,6 +1,5 @@
 /* Counts the addresses of a Gslb, and limits those of one that exceeds the budget. */
 
-import { getOrInsert } from "@meridian/runtime/internal";
 import { inOrderOfPreference, type AddressTest } from "../decide/address-preference.ts";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import { isPrivateAddress, type FamilyTargets } from "../names/address-family.ts";
@@ -46,7 +45,7 @@ export function withAddresses(exposed: ExposedOutcome, limit: AddressLimit): Exp
   const limited = new Map<ExposedOutcome, ExposedOutcome>();
   const byHost = [...(hosts ?? [])]
     .filter(([host]) => limit.hosts.has(canonicalName(host)))
-    .map(([host, own]) => [host, getOrInsert(limited, own, () => withAddresses(own, limit))] as const);
+    .map(([host, own]) => [host, limited.getOrInsertComputed(own, () => withAddresses(own, limit))] as const);
   return {
     ...exposed,
     ...(targets && { targets: keptAddresses(targets, limit) }),

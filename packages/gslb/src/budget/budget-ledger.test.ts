@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { testApi } from "@meridian/controller/testing";
 import { objectKey } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
@@ -211,7 +211,7 @@ test("served hosts that take a namespace past its limit can change which of its 
   assert.equal(ledger.request(gslb(5, 200, "tenant"))?.limit, "total");
 });
 
-test("a request gets what a new allocation would grant, whatever came before it", () => {
+test("a request gets what a new allocation would grant, whatever came before it", async () => {
   const { runtime } = testApi({ types: [] });
   const step = fc.record({
     action: fc.constantFrom(
@@ -260,7 +260,7 @@ test("a request gets what a new allocation would grant, whatever came before it"
       }
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 1_500 });
+  await fc.assert(property, { seed: 1, numRuns: 1_500 });
 });
 
 test("the largest namespace and object are reported against their limits, without refused objects and zones", () => {

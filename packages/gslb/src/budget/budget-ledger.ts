@@ -1,7 +1,6 @@
 import { EventEmitter } from "node:events";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { mebibyte, mebibytesText, raiseLimitsText } from "../config/budget-config.ts";
 import type { BudgetReading, OverBudgetObject, SubLimit } from "../resources/budget-reading.ts";
 import {
@@ -256,7 +255,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
       if (refusal.grantedBytes !== demand.heldBytes) continue;
-      const byKind = getOrInsert(this.#blocked, demand.namespace, () => ({ [demand.kind]: described }));
+      const byKind = this.#blocked.getOrInsertComputed(demand.namespace, () => ({
+        [demand.kind]: described,
+      }));
       const other = byKind[demand.kind]?.demand;
       if (other === undefined || (newBytesOf(demand) - newBytesOf(other) || byAge(demand, other)) < 0)
         byKind[demand.kind] = described;

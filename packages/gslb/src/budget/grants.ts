@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { byAge, type Allocation, type Demand, type Refusal } from "./allocate.ts";
 import { ByteTotals } from "./byte-totals.ts";
 
@@ -79,7 +78,7 @@ export class Grants {
   }
 
   #unservedIn(namespace: string): Demand[] {
-    return getOrInsert(this.#unserved, namespace, (): Demand[] => []);
+    return this.#unserved.getOrInsertComputed(namespace, (): Demand[] => []);
   }
 }
 

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { hostBytes } from "../peers/view-cost.ts";
 import type { Demand } from "./allocate.ts";
@@ -79,7 +78,7 @@ export class PeerOnlyAdmission {
   }
 
   #zoneDemand(zone: string): ZoneDemand {
-    return getOrInsert(this.#zones, zone, () => ({ zone, bytes: 0, heldBytes: 0 }));
+    return this.#zones.getOrInsertComputed(zone, () => ({ zone, bytes: 0, heldBytes: 0 }));
   }
 
   #assign(demand: ZoneDemand, hosts: Iterable<string>): void {

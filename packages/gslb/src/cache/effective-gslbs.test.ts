@@ -26,8 +26,9 @@ async function open(): Promise<{ fixture: GslbFixture; takeEvents: () => Promise
   fixture.cache.gslbs.addHandler({
     onAdd: (gslb, { initial }) => void events.push(`${initial ? "there" : "add"} ${group(gslb)}`),
     // Ignore status writes.
-    onUpdate: (old, gslb) =>
-      void (group(old) === group(gslb) || events.push(`${group(old)} to ${group(gslb)}`)),
+    onUpdate: (old, gslb) => {
+      if (group(old) !== group(gslb)) events.push(`${group(old)} to ${group(gslb)}`);
+    },
     onDelete: (gslb) => void events.push(`delete ${group(gslb)}`),
   });
   const takeEvents = async (): Promise<readonly string[]> => {

@@ -1,6 +1,5 @@
 import type { Informer, InformerHandler, Lister } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { Gslb } from "../resources/gslb.ts";
 import { isMigrated } from "../resources/legacy-gslb.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
@@ -102,7 +101,7 @@ export class EffectiveGslbs {
     const { canonical, legacy } = this.#groups;
     const { informer } = legacy;
     if (informer === undefined) return [];
-    const unmigrated = getOrInsert(this.#unmigrated, informer, () =>
+    const unmigrated = this.#unmigrated.getOrInsertComputed(informer, () =>
       informer.addSummaries<true>("unmigrated", (gslb) => (isMigrated(gslb) ? undefined : true)),
     );
     return [...unmigrated.keys()].filter((key) => !canonical.lister.has(key));

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { FamilyTargets } from "../names/address-family.ts";
 import { canonicalName, zoneOf } from "../names/dns-name.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
@@ -90,7 +89,7 @@ function* withinRecordLimit(
       const message = `the served hosts use only ${addressesMax} of ${count} addresses, because ${recordsRemedy}`;
       if (truncated.size === 0) refused.unshift({ host, reason: "TooManyRecords", message });
       const truncate = (): FamilyTargets => firstAddresses(each.exposed, addressesMax, isUsable);
-      accepted.push({ ...each, exposed: getOrInsert(truncated, each.exposed, truncate) });
+      accepted.push({ ...each, exposed: truncated.getOrInsertComputed(each.exposed, truncate) });
     } else if (served.has(each) || count <= freeRecords) {
       if (!served.has(each)) freeRecords -= count;
       accepted.push(each);

@@ -1,5 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
-
 /** Reading a shorter list again costs less than keeping the result. */
 export const memoizedLengthMin = 8;
 /** Keys can include resource versions, so old results must not pile up. */
@@ -14,7 +12,7 @@ const results = new WeakMap<readonly unknown[], Map<string, unknown>>();
  */
 export function memoizeOnList<T>(list: readonly unknown[], key: readonly unknown[], compute: () => T): T {
   if (list.length < memoizedLengthMin) return compute();
-  const known = getOrInsert(results, list, () => new Map<string, unknown>());
+  const known = results.getOrInsertComputed(list, () => new Map<string, unknown>());
   const text = JSON.stringify(key);
   if (known.has(text)) return known.get(text) as T;
   const result = compute();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { noTargets, type FamilyTargets } from "../names/address-family.ts";
 import type { Strategy } from "../policy/strategy-type.ts";
 import type { PeerState, PeerView } from "./peer-view.ts";
@@ -279,8 +279,8 @@ function decisions({ strategy, clusters }: Fleet): ReturnType<typeof decide>[] {
   });
 }
 
-test("with fresh views, all clusters in a fleet of 2 to 7 pick the same clusters", () => {
-  fc.assert(
+test("with fresh views, all clusters in a fleet of 2 to 7 pick the same clusters", async () => {
+  await fc.assert(
     fc.property(fleet, (given) => {
       const all = decisions(given).map((decision) => JSON.stringify(answeredTargets(decision)));
       assert.deepEqual(new Set(all).size, 1);
@@ -288,8 +288,8 @@ test("with fresh views, all clusters in a fleet of 2 to 7 pick the same clusters
   );
 });
 
-test("under failover with a healthy primary, every cluster answers with only the primary", () => {
-  fc.assert(
+test("under failover with a healthy primary, every cluster answers with only the primary", async () => {
+  await fc.assert(
     fc.property(fleet, (given) => {
       if (given.strategy.type !== "failover") return;
       const index = given.clusters.findIndex(
@@ -302,8 +302,8 @@ test("under failover with a healthy primary, every cluster answers with only the
   );
 });
 
-test("while a cluster that has an address is healthy, no cluster's answer is empty", () => {
-  fc.assert(
+test("while a cluster that has an address is healthy, no cluster's answer is empty", async () => {
+  await fc.assert(
     fc.property(fleet, (given) => {
       if (!given.clusters.some((cluster) => cluster.healthy && cluster.v4 + cluster.v6 > 0)) return;
       for (const decision of decisions(given)) assert.ok(decision.targets.size > 0);
@@ -311,8 +311,8 @@ test("while a cluster that has an address is healthy, no cluster's answer is emp
   );
 });
 
-test("answers contain only targets that were reported healthy", () => {
-  fc.assert(
+test("answers contain only targets that were reported healthy", async () => {
+  await fc.assert(
     fc.property(fleet, (given) => {
       const healthy = new Set(
         given.clusters.flatMap((cluster, index) =>
@@ -364,7 +364,7 @@ test("draining a standby adds no family to the primary's answer", () => {
   assert.deepEqual(answeredTargets(decision), { A: ["192.0.2.1"], AAAA: [] });
 });
 
-test("no further deferral removes a family from an answer", () => {
+test("no further deferral removes a family from an answer", async () => {
   const tags = ["ap", "us", "za"];
   const strategies = fc.oneof(
     fc.constantFrom<Strategy>(
@@ -386,7 +386,7 @@ test("no further deferral removes a family from an answer", () => {
     text: fc.constant(""),
   });
   const local = { healthy: false, targets: noTargets };
-  fc.assert(
+  await fc.assert(
     fc.property(
       strategies,
       fc.subarray(views),
@@ -410,7 +410,7 @@ test("equal inputs share a decision, also at different times", () => {
   assert.equal(sharedDecision(structuredClone(later), shared), first);
 });
 
-test("a shared decision follows a change of any one input", () => {
+test("a shared decision follows a change of any one input", async () => {
   const fallback = (address: string) => ({ mode: "fallback" as const, targets: { A: [address], AAAA: [] } });
   const changes: readonly Partial<DecideInput>[] = [
     { strategy: { type: "roundRobin" } },
@@ -434,7 +434,7 @@ test("a shared decision follows a change of any one input", () => {
     { fallback: fallback("192.0.2.8") },
     { fallback: fallback("192.0.2.9") },
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...changes), { minLength: 10 }), (sequence) => {
       const shared = new SharedValues();
       let current = input(failover("eu"));

@@ -52,7 +52,11 @@ function open(
     client: server.client,
     lastGood,
     namespace: "k8gb",
-    authority: { setGeo: (state) => void (state !== undefined && states.push(state)) },
+    authority: {
+      setGeo: (state) => {
+        if (state !== undefined) states.push(state);
+      },
+    },
     ...(openFile === undefined ? {} : { openFile }),
   });
   publisher.on("change", () => changes++);

@@ -1,7 +1,6 @@
 import { absentIfNotFound, type EventRecorder, type KubeClient } from "@meridian/controller";
 import { configMapType, deepEqual, objectKey, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import {
   graceData,
@@ -63,7 +62,7 @@ export class GraceStore {
     });
     gslbs.on("record", (key) => {
       const name = `meridian-grace-${textHash(key) % shards}`;
-      const keys = getOrInsert(this.#keys, name, () => new Set<string>());
+      const keys = this.#keys.getOrInsertComputed(name, () => new Set<string>());
       if (gslbs.records.has(key)) keys.add(key);
       else keys.delete(key);
       this.#writer.enqueue(name);
@@ -129,7 +128,7 @@ export class GraceStore {
     const { gslbs, events } = this.#options;
     const records = [...(this.#keys.get(name) ?? [])].sort().map((key) => gslbs.records.get(key)!);
     const bytesOf = (record: GraceRecord): number =>
-      getOrInsert(this.#sizes, record, () => utf8Length(JSON.stringify(record)) + 1);
+      this.#sizes.getOrInsertComputed(record, () => utf8Length(JSON.stringify(record)) + 1);
     const { kept, omitted } = fitEntries(records, {
       bytesOf,
       bytesMax: graceShardBytesMax,

@@ -386,7 +386,12 @@ test("a scrape reads a plan only when the client is ready for its series, and pa
   const { plans, registry } = fixture();
   for (let at = 0; at < 200; at++) plans.set(`demo/app-${at}`, { plan: plan() });
   let [nowMs, pauses, text] = [0, 0, ""];
-  const clock = { monotonicMs: () => nowMs, sleep: async (_ms: number) => void pauses++ } as Clock;
+  const clock = {
+    monotonicMs: () => nowMs,
+    sleep: async (_ms: number) => {
+      pauses++;
+    },
+  } as Clock;
   let partCount = 0;
   for await (const part of await streamedMetrics(registry, clock).parts!()) {
     if (part.includes('name="app-0"')) plans.delete("demo/app-199");

@@ -1,5 +1,4 @@
 import { deepEqual } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { Observation } from "../decide/health/health-check-state.ts";
 import type { HostVerdicts, ReportIndex } from "./report-index.ts";
 
@@ -38,7 +37,7 @@ export class ObservationTable {
     this.#layout = JSON.stringify(this.#reports.map(({ observer, index }) => [observer, index.clusters]));
     for (const { observer, index } of this.#reports)
       for (const geoTag of index.clusters)
-        getOrInsert(this.#observers, geoTag, () => new Set<string>()).add(observer);
+        this.#observers.getOrInsertComputed(geoTag, () => new Set<string>()).add(observer);
   }
 
   of(geoTag: string, host: string, address: string): readonly Observation[] {

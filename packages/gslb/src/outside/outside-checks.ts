@@ -1,7 +1,6 @@
 import { EventEmitter } from "node:events";
 import type { DnsClient, RequestInterceptor, ZoneTransferClient } from "@meridian/dns";
 import { formatEndpoint, Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { HealthChecks } from "../checks/health-checks.ts";
 import type { HostObservations } from "../decide/health/outside-verdicts.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
@@ -169,8 +168,7 @@ export class OutsideChecks extends EventEmitter<{ change: [host: string] }> {
     if (transfers === undefined) return undefined;
     const process = (this.#process ??= random.uint32().toString(36));
     const onChange = (host: string): void => void this.emit("change", host);
-    return getOrInsert(
-      this.#zones,
+    return this.#zones.getOrInsertComputed(
       zone,
       () =>
         new ZoneObserver(zone, {

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { Steps } from "../tasks/steps.ts";
 import type { ObservedAddress, ObserverReport } from "./observer-report.ts";
 
@@ -33,7 +32,7 @@ const entryBytes = 80;
 export function* indexReport(report: Pick<ObserverReport, "candidates" | "observed">): Steps<ReportIndex> {
   const byHost = new Map<string, HostVerdicts>();
   const verdictsOf = (host: string): HostVerdicts =>
-    getOrInsert(byHost, host, () => ({ failing: [], observed: [] }));
+    byHost.getOrInsertComputed(host, () => ({ failing: [], observed: [] }));
   for (const { host, failing } of report.candidates)
     for (const address of failing) verdictsOf(host).failing.push(address);
   for (const { geoTag, addresses } of report.observed)
@@ -55,7 +54,7 @@ function* encode(byHost: ReadonlyMap<string, HostVerdicts>): Steps<Omit<ReportIn
     bytes += entryBytes + host.length + (distinct.has(text) ? 0 : text.length);
     hosts.set(
       host,
-      getOrInsert(distinct, text, () => text),
+      distinct.getOrInsertComputed(text, () => text),
     );
     yield;
   }

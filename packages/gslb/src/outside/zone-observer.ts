@@ -1,6 +1,5 @@
 import { WorkSlices, type TsigKey } from "@meridian/dns";
 import type { Endpoint, Logger } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { HealthChecks } from "../checks/health-checks.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -87,7 +86,7 @@ export class ZoneObserver {
     for (const counterpart of counterparts) {
       const { name, isWitness, servers, isRestarting } = counterpart;
       const geoTag = isWitness ? undefined : name.toLowerCase();
-      const { link, tasks } = getOrInsert(this.#links, name, () => this.#open(counterpart));
+      const { link, tasks } = this.#links.getOrInsertComputed(name, () => this.#open(counterpart));
       if (isRestarting) link.renew();
       else link.expire();
       if (key === undefined) link.failure = "this cluster has no peer key";

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { addressFamilies } from "../names/address-family.ts";
 import { nameLengthMax } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -67,7 +66,9 @@ export class DeclaredHosts {
     const declaration = this.#polled.get(host);
     if (declaration === undefined) return undefined;
     const { policyText, ttl } = declaration;
-    return getOrInsert(this.#policies, `${ttl} ${policyText}`, () => parsePublishedPolicy(policyText, ttl));
+    return this.#policies.getOrInsertComputed(`${ttl} ${policyText}`, () =>
+      parsePublishedPolicy(policyText, ttl),
+    );
   }
 
   /** Whether `has` is known for this host even without a transfer. */
@@ -156,7 +157,7 @@ export class DeclaredHosts {
   #record(host: string, found: Declaration | "missing"): void {
     if (found === "missing") {
       const nowMs = this.#context.runtime.clock.monotonicMs();
-      const sinceMs = getOrInsert(this.#missingSince, host, () => nowMs);
+      const sinceMs = this.#missingSince.getOrInsertComputed(host, () => nowMs);
       if (nowMs - sinceMs >= removalDelayMs) this.#set(host, undefined);
       return;
     }

@@ -1,6 +1,5 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
 import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { PeerTimeouts } from "../config/peer-timeouts.ts";
 import type { PeerAnswer, PeerView } from "../decide/peer-view.ts";
 import type { AddressFamily } from "../names/address-family.ts";
@@ -204,7 +203,7 @@ export class HostPoller {
 
   #runInTurn(queue: string, task: () => Promise<void>): Promise<void> {
     return new Promise((resolve) => {
-      getOrInsert(this.#waiting, queue, (): (() => void)[] => []).push(() => resolve(task()));
+      this.#waiting.getOrInsertComputed(queue, (): (() => void)[] => []).push(() => resolve(task()));
       this.#startWaiting();
     });
   }
@@ -309,7 +308,9 @@ export class HostPoller {
     const { tasks, onRecovered } = this.#options;
     const wasFailing = this.#isFailing;
     const { isResponsive, isComplete } = this.#query(host, key);
-    tasks.start("peer queries", async () => void (await isComplete));
+    tasks.start("peer queries", async () => {
+      await isComplete;
+    });
     if ((await isResponsive) && wasFailing) onRecovered();
   }
 

@@ -1,6 +1,5 @@
 import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { localTargetsZone } from "../names/zone-names.ts";
 import { HeartbeatSender } from "./heartbeat-sender.ts";
 import { maxSilenceMs } from "./liveness.ts";
@@ -211,11 +210,13 @@ export class PeerMonitor {
   async #attemptInTurn(question: DnsQueryOptions): Promise<Attempt> {
     const via = forwarderOf(this.#state)?.geoTag;
     if (via === undefined || question.type === "SOA") return this.#attempt(question);
-    const attempt = await getOrInsert(this.#windows, via, () => new QueryWindow(this.#clock)).run(
-      async () => (forwarderOf(this.#state)?.geoTag === via ? this.#attempt(question) : undefined),
-      (result) =>
-        result !== undefined && result.verdict !== "declined" && result.verdict.state === "answered",
-    );
+    const attempt = await this.#windows
+      .getOrInsertComputed(via, () => new QueryWindow(this.#clock))
+      .run(
+        async () => (forwarderOf(this.#state)?.geoTag === via ? this.#attempt(question) : undefined),
+        (result) =>
+          result !== undefined && result.verdict !== "declined" && result.verdict.state === "answered",
+      );
     return attempt ?? this.#attemptInTurn(question);
   }
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serveDns } from "@meridian/dns";
-import { getOrInsert } from "@meridian/runtime/internal";
 import {
   fleetKey,
   hostNames,
@@ -28,7 +27,8 @@ async function open(declared = hosts) {
   authority.requests = {
     handle(request) {
       const { transport, port } = request.client;
-      const index = transport === "udp" ? 0 : getOrInsert(connections, port, () => connections.size % 2);
+      const index =
+        transport === "udp" ? 0 : connections.getOrInsertComputed(port, () => connections.size % 2);
       return pipelines[index]!.handle(request);
     },
   };

@@ -1,7 +1,6 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import {
   afterAnswer,
   rememberedView,
@@ -306,8 +305,11 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   #countsOf(zone: string, geoTag: string): Record<Reachability, number> {
-    const ofZone = getOrInsert(this.#counts, zone, () => new Map<string, Record<Reachability, number>>());
-    return getOrInsert(ofZone, geoTag, () => ({ reachable: 0, unknown: 0, unreachable: 0 }));
+    const ofZone = this.#counts.getOrInsertComputed(
+      zone,
+      () => new Map<string, Record<Reachability, number>>(),
+    );
+    return ofZone.getOrInsertComputed(geoTag, () => ({ reachable: 0, unknown: 0, unreachable: 0 }));
   }
 
   #count({ zone, thresholdSeconds, hasReport = false }: HostViews, view: PeerView, change: 1 | -1): void {

@@ -1,5 +1,4 @@
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { textHash } from "../text/text-hash.ts";
 
 export interface PollRoundOptions {
@@ -65,7 +64,7 @@ export class PollRound {
   }
 
   #insert(host: string, slot: number): void {
-    getOrInsert(this.#hostsBySlot, slot, (): string[] => []).push(host);
+    this.#hostsBySlot.getOrInsertComputed(slot, (): string[] => []).push(host);
   }
 
   #slotOf(host: string): number {

@@ -59,7 +59,9 @@ export class SerialChecker {
   });
 
   checkInBackground(): void {
-    this.#context.tasks.start("peer check", async () => void (await this.check()));
+    this.#context.tasks.start("peer check", async () => {
+      await this.check();
+    });
   }
 
   /** Only queries the serial, without TSIG. The session's state does not change. */

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import type { RecordSet, ZoneTransfer } from "@meridian/dns";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { AddressFamily } from "../names/address-family.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
@@ -314,7 +313,10 @@ function recordSharer(): (records: HostRecords | undefined) => HostRecords | und
   return (records) => {
     if (records === undefined) return undefined;
     if (!isSame(last, records))
-      last = { ...records, policyText: getOrInsert(texts, records.policyText, () => records.policyText) };
+      last = {
+        ...records,
+        policyText: texts.getOrInsertComputed(records.policyText, () => records.policyText),
+      };
     return last;
   };
 }

@@ -155,7 +155,9 @@ export class ViewFetcher {
     // A poll would first try the key, which takes a whole timeout with a peer that lacks it.
     dispatch({ seen: "transfer unavailable" });
     options.onEvent?.("hostPoll");
-    tasks.start("peer queries", async () => void (await this.#queryAllHosts()));
+    tasks.start("peer queries", async () => {
+      await this.#queryAllHosts();
+    });
     this.pollNow();
   }
 
@@ -231,7 +233,8 @@ export class ViewFetcher {
       // A peer that cannot store a serial still reports its changes. Only a signed NOTIFY may cost a query per host.
       if (!hasSignedNotify || !check.isAuthenticated || fetch.mode !== "polling") return;
       options.onEvent?.("hostPoll");
-      return void (await this.#queryAllHosts());
+      await this.#queryAllHosts();
+      return;
     }
     // The peer was still starting when the key was last tried. Try again, without delaying the host queries.
     if (checker.canTransfer && !state().servesView) checker.checkInBackground();

@@ -1,5 +1,5 @@
 import { cidrContains, parseCidr, parseIpAddress, type Cidr } from "@meridian/kube";
-import { getOrInsert, unmapIpv4 } from "@meridian/runtime/internal";
+import { unmapIpv4 } from "@meridian/runtime/internal";
 import * as v from "valibot";
 import { isPrivateAddress } from "../names/address-family.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
@@ -47,7 +47,7 @@ export function addressTest(terms: readonly string[]): (address: string) => bool
   };
   // The hosts of a Gslb usually share their addresses.
   const results = new Map<string, boolean>();
-  return (address) => getOrInsert(results, address, () => passes(address));
+  return (address) => results.getOrInsertComputed(address, () => passes(address));
 }
 
 type Matcher = (address: string, bytes: Uint8Array) => boolean;

@@ -1,5 +1,5 @@
 import { deepEqual } from "@meridian/kube";
-import { getOrInsert, partitionPoint } from "@meridian/runtime/internal";
+import { partitionPoint } from "@meridian/runtime/internal";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Steps } from "../tasks/steps.ts";
@@ -96,7 +96,7 @@ export function* claimsOf(object: RecordSource, { recordTtl }: AnswerModes): Ste
       if (!isOwn && !isPeerOnly) addCount(countByName, name, 1);
       continue;
     }
-    const all = getOrInsert(merged, id, () => ({
+    const all = merged.getOrInsertComputed(id, () => ({
       targets: new Set(first.targets),
       labels: { ...first.labels },
     }));

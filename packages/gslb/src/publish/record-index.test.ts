@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -346,7 +346,7 @@ test("peer-only records are ignored while a Gslb defines the name, and changing 
   assert.deepEqual([...recordIndex.remove("k8gb/fleet")], ["app.x"]);
 });
 
-test("the claims at a shared name stay in order of age through edits, recreations and removals", () => {
+test("the claims at a shared name stay in order of age through edits, recreations and removals", async () => {
   const state = fc.record({
     key: fc.constantFrom("d/a", "d/b", "d/c", "d/d"),
     since: fc.constantFrom("1", "2", "3"),
@@ -377,7 +377,7 @@ test("the claims at a shared name stay in order of age through edits, recreation
       );
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test("a further claim at a name is compared with only a few of the others", () => {
@@ -479,7 +479,7 @@ test("an older NS record hides the hosts below it only while it is served", () =
   }
 });
 
-test("answers depend on the objects alone, and not on the edits that led to them", () => {
+test("answers depend on the objects alone, and not on the edits that led to them", async () => {
   const names = ["sub.x", "app.sub.x"];
   const targets = {
     A: "192.0.2.9",
@@ -504,7 +504,7 @@ test("answers depend on the objects alone, and not on the edits that led to them
       ),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 8 }), (edits) => {
       const running = new RecordIndex();
       const served = new Map<string, object>();

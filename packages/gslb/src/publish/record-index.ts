@@ -1,5 +1,4 @@
 import { recordSetProblem, type RecordSet } from "@meridian/dns";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { fallbackNameLabel } from "../decide/answer-labels.ts";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import { isInZone } from "../names/dns-name.ts";
@@ -241,7 +240,7 @@ export class RecordIndex {
       const { name, before, after } = edit;
       const present = this.#names.get(name);
       if (present !== undefined && (before === undefined || present.length > 1))
-        getOrInsert(shared, name, (): Edit[] => []).push(edit);
+        shared.getOrInsertComputed(name, (): Edit[] => []).push(edit);
       else if (after === undefined) this.#names.delete(name);
       else this.#names.set(name, [after]);
     }

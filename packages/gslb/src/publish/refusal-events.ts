@@ -1,7 +1,6 @@
 import { hash } from "node:crypto";
 import type { EventRecorder } from "@meridian/controller";
 import type { Logger } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { identityOf, type IndexedEndpoint } from "./indexed-endpoint.ts";
 import type { EndpointProblem, RecordIndex } from "./record-index.ts";
@@ -32,7 +31,7 @@ export class RefusalEvents {
 
   report({ key, message }: EndpointProblem): void {
     const { events, log, index, read } = this.#options;
-    const reported = getOrInsert(this.#reported, key, () => new Set<string>());
+    const reported = this.#reported.getOrInsertComputed(key, () => new Set<string>());
     if (reported.size >= messagesMax) return;
     const id = hash("sha256", message, "binary");
     if (reported.has(id)) return;

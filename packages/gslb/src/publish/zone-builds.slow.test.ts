@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { OccupiedMemory } from "../budget/occupied-memory.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { createPublisherFixture } from "../testdata/publisher-fixture.ts";

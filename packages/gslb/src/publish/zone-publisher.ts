@@ -3,7 +3,6 @@ import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import { messageOf, type Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExplainedChallenge } from "../decide/acme-challenge.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -384,7 +383,7 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (isReporting) this.#report(name, resolved.problems);
     const sets = [...resolved.sets, ...(this.#options.challenges?.setsOf(name, this.#index) ?? [])];
     const change = { contents: this.#prepare(published.zone, name, sets), declared: resolved.declared };
-    getOrInsert(changes, published, () => new Map<string, NameChange>()).set(name, change);
+    changes.getOrInsertComputed(published, () => new Map<string, NameChange>()).set(name, change);
   }
 
   /** Ends in a step in which no name is stale. */

@@ -1,5 +1,4 @@
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { Readers } from "./reference-index.ts";
 
 /** A group of at most this many Gslbs is enqueued at once, because the index can replace such a set at any time. */
@@ -35,7 +34,7 @@ export class FanOut {
     for (const group of readers) {
       if (group.size <= smallGroupMax) continue;
       if (this.#pending.size === 0) queueMicrotask(() => this.#flush());
-      getOrInsert(this.#pending, namespace, () => new Set<ReadonlySet<string>>()).add(group);
+      this.#pending.getOrInsertComputed(namespace, () => new Set<ReadonlySet<string>>()).add(group);
     }
   }
 

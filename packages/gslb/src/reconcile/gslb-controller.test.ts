@@ -165,7 +165,9 @@ function slicingFixture(large: Pick<Gslb, "status"> = {}) {
     const stop = new AbortController();
     const running = Promise.all([gslbs.slices.run(stop.signal), gslbs.run(stop.signal)]);
     await simulation.complete(runtime.clock.sleep(1));
-    onHost = (label) => void (isDue(label) && change());
+    onHost = (label) => {
+      if (isDue(label)) change();
+    };
     put("tenant/large", labels);
     await simulation.complete(runtime.clock.sleep(2000));
     stop.abort();

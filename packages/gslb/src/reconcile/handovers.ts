@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { canonicalName } from "../names/dns-name.ts";
 import { hostOfLocalTargetsName, isLocalTargetsName } from "../protocol/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -47,9 +46,9 @@ export class Handovers {
     if (earlier === undefined) {
       const records = this.#recordsOfHost(from, host);
       if (records === undefined) return;
-      getOrInsert(this.#kept, from, () => new Map<string, Records>()).set(host, records);
+      this.#kept.getOrInsertComputed(from, () => new Map<string, Records>()).set(host, records);
     }
-    getOrInsert(this.#awaited, to, () => new Map<string, Handover>()).set(host, { from });
+    this.#awaited.getOrInsertComputed(to, () => new Map<string, Handover>()).set(host, { from });
   }
 
   /** Call it before a Gslb is planned. @returns a function that ends the handovers which that plan includes */

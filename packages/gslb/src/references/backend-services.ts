@@ -1,5 +1,4 @@
 import type { Service } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { labelLengthMax } from "../names/dns-name.ts";
 import { hostServicesMax } from "../resources/status-limits.ts";
@@ -64,14 +63,14 @@ export class BackendServices {
     const unverifiable = new Set<string>();
     for (const backend of backends) {
       if (!this.#checked.has(backend)) yield;
-      const checked = getOrInsert(this.#checked, backend, () => withShortNames(this.#check(backend)));
+      const checked = this.#checked.getOrInsertComputed(backend, () => withShortNames(this.#check(backend)));
       const { service } = checked;
       const name = checked.unverifiable ?? service?.name ?? "";
       this.#reads.cost.checkName(name);
       this.#reads.cost.spend(textCost(name), hostsAndBackends);
       if (checked.unverifiable !== undefined) unverifiable.add(checked.unverifiable);
       if (service !== undefined && (checked.unverifiable === undefined || !this.#options.assumesHealthy))
-        getOrInsert(references, `${service.namespace}/${service.name}`, () => []).push(service);
+        references.getOrInsertComputed(`${service.namespace}/${service.name}`, () => []).push(service);
       if (Math.max(references.size, unverifiable.size) > hostServicesMax)
         throw new TooComplexError(
           `routes host ${host} to over ${counted(hostServicesMax, "distinct backend")}`,

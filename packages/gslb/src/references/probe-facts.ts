@@ -1,5 +1,4 @@
 import type { Service } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome } from "../decide/gslb-snapshot.ts";
 import type { ProbeFacts } from "../decide/health/health-check-plan.ts";
 import { readHealthCheck } from "../decide/health/health-check-settings.ts";
@@ -25,7 +24,7 @@ export function probeFacts(
   const handled = new Map<Service, ReadonlySet<string>>();
   const isInCluster = (ip: string): boolean =>
     servicesAt({ ip }, reads).some((service) =>
-      getOrInsert(handled, service, () => handledOnNode(service, check.port)).has(ip),
+      handled.getOrInsertComputed(service, () => handledOnNode(service, check.port)).has(ip),
     );
   const needsCertificate = object !== undefined && check.http?.verifyCertificate === true;
   return {

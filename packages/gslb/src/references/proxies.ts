@@ -1,5 +1,4 @@
 import { objectKey, type KubeObject, type LoadBalancerIngress, type Service } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
 import { memoizeOnList } from "../decide/memoize-on-list.ts";
 import type { Gslb } from "../resources/gslb.ts";
@@ -125,7 +124,9 @@ export function oncePerServices<T>(
 ): (services: readonly Service[]) => T {
   const known = new Map<string, T>();
   return (services) =>
-    getOrInsert(known, services.map(({ metadata }) => objectKey(metadata)).join(), () => compute(services));
+    known.getOrInsertComputed(services.map(({ metadata }) => objectKey(metadata)).join(), () =>
+      compute(services),
+    );
 }
 
 export interface ProxyAddresses {
@@ -175,6 +176,9 @@ export function webFrontends(
   const outage = teardownOf(object, addresses);
   return (host) => {
     const port = webPort(host);
-    return getOrInsert(frontends, port, () => ({ ...proxyState({ addresses, port }, gslb, reads), outage }));
+    return frontends.getOrInsertComputed(port, () => ({
+      ...proxyState({ addresses, port }, gslb, reads),
+      outage,
+    }));
   };
 }

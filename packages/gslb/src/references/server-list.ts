@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
 import { canonicalName, nameLengthMax } from "../names/dns-name.ts";
 import {
@@ -39,7 +38,7 @@ export function* serverList(
   for (const rule of rules) {
     yield;
     const host = hostOf(rule);
-    if (host !== "") getOrInsert(hosts, canonicalName(host), () => []).push(rule);
+    if (host !== "") hosts.getOrInsertComputed(canonicalName(host), () => []).push(rule);
     cost.checkHostCount(hosts.size);
   }
   const services = new BackendServices(reads, {
@@ -53,9 +52,9 @@ export function* serverList(
     const shared = (): FrontendState => {
       cost.spend(8 * frontends.length, "combinations of hosts and listeners");
       const state = frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends);
-      return getOrInsert(states, JSON.stringify(state), () => state);
+      return states.getOrInsertComputed(JSON.stringify(state), () => state);
     };
-    return frontends.length === 1 ? getOrInsert(states, frontends[0]!, shared) : shared();
+    return frontends.length === 1 ? states.getOrInsertComputed(frontends[0]!, shared) : shared();
   };
   const servers: Server[] = [];
   const gatewayHosts = new Map<string, string[]>();
@@ -71,7 +70,7 @@ export function* serverList(
     const host = hostOf(own[0]!);
     const accepting = frontends.filter(({ outage }) => ignoresStatus || outage === undefined);
     for (const gateway of distinct(accepting.map((each) => each.gateway)))
-      getOrInsert(gatewayHosts, gateway, (): string[] => []).push(host);
+      gatewayHosts.getOrInsertComputed(gateway, (): string[] => []).push(host);
     servers.push({ host, ...(yield* services.of(host, [...backends])), ...state });
     yield;
   }

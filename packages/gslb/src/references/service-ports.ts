@@ -1,5 +1,4 @@
 import type { EndpointSlice, Service } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ProxyPort } from "../decide/gslb-snapshot.ts";
 import { endpointSummary, type EndpointSummary } from "../decide/health/health.ts";
 import { memoizedLengthMin, memoizeOnList } from "../decide/memoize-on-list.ts";
@@ -114,7 +113,7 @@ function portsByName(slices: readonly SliceSummary[]): ReadonlyMap<string, reado
     for (const each of ports) {
       const { port } = each;
       if (typeof port !== "number") continue;
-      const numbers = getOrInsert(byName, nameOf(each), () => [port]);
+      const numbers = byName.getOrInsertComputed(nameOf(each), () => [port]);
       if (numbers.at(-1) !== port) numbers.push(port);
     }
   return byName;

@@ -1,7 +1,6 @@
 import { EventEmitter } from "node:events";
 import { deepEqual } from "@meridian/kube";
 import { Wakeup, type Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { isSameTag } from "../names/geo-tag.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -189,7 +188,7 @@ export class PeerReports extends EventEmitter<{ change: [zone: string] }> {
   }
 
   #stateOf(session: PeerSession): ReportState {
-    return getOrInsert(this.#states, session, () => {
+    return this.#states.getOrInsertComputed(session, () => {
       const persisted = this.#persisted.get(session.zone)?.get(session.geoTag);
       return {
         persisted,

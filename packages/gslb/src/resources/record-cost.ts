@@ -1,6 +1,5 @@
 /* Estimates of the peak memory that served records take, in bytes. They never depend on health, so a failover always fits. */
 
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { Gslb, GslbServer, GslbStatus } from "./gslb.ts";
 
 /** The cost of a host includes this many addresses. */
@@ -66,7 +65,7 @@ function distinctServiceCount(servers: readonly GslbServer[]): number {
   const byNamespace = new Map<string, Set<string>>();
   for (const { services = [] } of servers)
     for (const { namespace = "", name = "" } of services)
-      getOrInsert(byNamespace, namespace, () => new Set<string>()).add(name);
+      byNamespace.getOrInsertComputed(namespace, () => new Set<string>()).add(name);
   return [...byNamespace.values()].reduce((sum, { size }) => sum + size, 0);
 }
 

@@ -11,7 +11,10 @@ function open(stored = new Map<string, unknown>(), retained?: RetainedAddresses)
     { now: () => 10_000 },
     {
       get: (_kind, name) => stored.get(name) as never,
-      set: (_kind, name, value) => void (value === undefined ? stored.delete(name) : stored.set(name, value)),
+      set: (_kind, name, value) => {
+        if (value === undefined) stored.delete(name);
+        else stored.set(name, value);
+      },
       names: () => [...stored.keys()],
       isOverruled: () => false,
     },

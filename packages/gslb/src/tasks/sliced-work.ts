@@ -1,6 +1,5 @@
 import { Controller } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { namespaceOf } from "./namespace-of.ts";
 import type { Steps } from "./steps.ts";
 
@@ -52,7 +51,7 @@ export class SlicedWork {
 
   /** Queues the work for an object that has none. */
   start(key: string, steps: Steps): void {
-    getOrInsert(this.#jobs, namespaceOf(key), () => new Map<string, Job>()).set(key, { steps });
+    this.#jobs.getOrInsertComputed(namespaceOf(key), () => new Map<string, Job>()).set(key, { steps });
     this.#controller.enqueue(namespaceOf(key));
   }
 

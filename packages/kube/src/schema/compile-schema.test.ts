@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { deepEqual } from "../deep-equal.ts";
 import type { Json } from "../json.ts";
 import { countedItems } from "../testdata/counted-items.ts";
@@ -326,8 +326,8 @@ const objects = fc.letrec<{ value: Json }>((tie) => ({
   ),
 })).value;
 
-test("pruning and defaulting are idempotent and commute", () => {
-  fc.assert(
+test("pruning and defaulting are idempotent and commute", async () => {
+  await fc.assert(
     fc.property(objects, (value) => {
       const pruned = defaulting.prune(value);
       assert.equal(defaulting.prune(pruned), pruned);
@@ -338,8 +338,8 @@ test("pruning and defaulting are idempotent and commute", () => {
   );
 });
 
-test("validation does not throw on any value", () => {
-  fc.assert(fc.property(fc.jsonValue(), (value) => void compiled.validate(value as Json)));
+test("validation does not throw on any value", async () => {
+  await fc.assert(fc.property(fc.jsonValue(), (value) => void compiled.validate(value as Json)));
 });
 
 test("correlating a long list with the old one takes linear time", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { StructuralSchema } from "./structural-schema.ts";
 import { validateStructuralSchema } from "./validate-structural-schema.ts";
 
@@ -257,7 +257,7 @@ test("a schema nested beyond the limit is rejected", () => {
   assert.match(cause?.message ?? "", /must not be nested deeper than/);
 });
 
-test("validation does not throw on any value", () => {
+test("validation does not throw on any value", async () => {
   const keyword = fc.constantFrom(
     "type",
     "properties",
@@ -279,7 +279,7 @@ test("validation does not throw on any value", () => {
       fc.dictionary(keyword, tie("value"), { maxKeys: 5 }),
     ),
   })).value;
-  fc.assert(
+  await fc.assert(
     fc.property(anything, (schema) => void validateStructuralSchema(schema as StructuralSchema, "s")),
   );
 });

@@ -34,7 +34,9 @@ export function capturingTerminal(): {
   const messages: string[] = [];
   const warnings: string[] = [];
   const terminal = {
-    print: (line: string) => void (line !== "" && messages.push(line)),
+    print: (line: string) => {
+      if (line !== "") messages.push(line);
+    },
     printError: (line: string) => void warnings.push(line.replace(/^(warning|meridian): /, "")),
   };
   return { terminal, output: { messages, warnings } };

@@ -18,7 +18,7 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
   // Commands write tokens and private keys, so make all new files private.
   process.umask(0o077);
   process.exitCode = await run(argv);
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect?.();
   setTimeout(() => process.exit(), lingerMs).unref();
 }
 

@@ -322,7 +322,7 @@ test("a PROXY header names the real endpoints, and comes before the TLS handshak
     ["v2", "https"],
   ] as const) {
     const balancer = createServer((socket) =>
-      socket.once("data", (chunk) => {
+      socket.once("data", (chunk: Buffer) => {
         const header = headers[version](socket);
         if (!chunk.subarray(0, header.length).equals(header)) return void socket.destroy();
         const backend = connect(backends[protocol].port, allowed).on("error", () => {});

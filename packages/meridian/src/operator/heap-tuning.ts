@@ -22,8 +22,8 @@ export function fitHeapToContainer(): HeapTuning {
   const tuning = { isStarting: true };
   const limitBytes = process.constrainedMemory();
   if (!(limitBytes > 0) || limitBytes > totalmem()) return tuning;
-  // The pool keeps up to 32 MiB of freed pages. Older versions of V8 have neither it nor the flag.
-  if (Number.parseInt(process.versions.v8) >= 14) setFlagsFromString("--no-large-page-pool");
+  // The pool keeps up to 32 MiB of freed pages.
+  setFlagsFromString("--no-large-page-pool");
   const pressure = new MemoryPressure(limitBytes);
   const unusedCacheBytes = unusedPageCache(limitBytes);
   let applied: readonly string[] = [];
@@ -59,9 +59,8 @@ export function withGarbageCollections(clock: Clock, tuning: HeapTuning): Clock 
   };
 }
 
-/** Some flags are fixed at startup, so this replaces the process with one that has them. Older versions of Node cannot do that. */
+/** Some flags are fixed at startup, so this replaces the process with one that has them. Windows has no `execve`. */
 export function restartWithStartupFlags(): void {
-  const { execve } = process as { execve?: (file: string, args: string[], env: NodeJS.ProcessEnv) => never };
   const { execPath, execArgv, argv, env } = process;
   const flags = startupFlags({
     given: [...execArgv, env["NODE_OPTIONS"]].join(" "),
@@ -69,7 +68,7 @@ export function restartWithStartupFlags(): void {
     heapLimitBytes: getHeapStatistics().heap_size_limit,
     cores: availableParallelism(),
   });
-  if (flags.length > 0) execve?.(execPath, [execPath, ...flags, ...execArgv, ...argv.slice(1)], env);
+  if (flags.length > 0) process.execve?.(execPath, [execPath, ...flags, ...execArgv, ...argv.slice(1)], env);
 }
 
 /** The container's memory limit. A heap limit below half of it lowers it. */

@@ -12,13 +12,12 @@ export async function openTracer(
   if (config?.tracing.enabled !== true) return undefined;
   const { tracing, geoTag } = config;
   // The SDK reads process.env, so the same source is used here.
-  const { disabled, ignored, ...exporter } = readOtelEnvironment(process.env, tracing);
+  const { disabled, ignored, ...options } = readOtelEnvironment(process.env, tracing);
   if (disabled) {
     log.info("tracing is disabled by OTEL_SDK_DISABLED or OTEL_TRACES_EXPORTER");
     return undefined;
   }
   for (const fields of ignored) log.warn("ignoring an OpenTelemetry variable", fields);
   const { otlpTracer } = await import("./otlp-tracer.ts");
-  const { samplingRatio } = tracing;
-  return closing.use(otlpTracer({ ...exporter, samplingRatio, version: programVersion.commit, geoTag, log }));
+  return closing.use(otlpTracer({ ...options, version: programVersion.commit, geoTag, log }));
 }

@@ -1,4 +1,5 @@
 import type { TracingConfig } from "@meridian/gslb";
+import type { BatchSpanProcessorOptions, SpanLimits } from "@opentelemetry/sdk-trace";
 
 /** The choices that the OpenTelemetry SDK leaves to the application. It reads its other variables itself. */
 export interface OtelEnvironment {
@@ -8,6 +9,10 @@ export interface OtelEnvironment {
   readonly protocol: "http/json" | "http/protobuf";
   /** Whether a variable sets the export timeout. */
   readonly hasTimeout: boolean;
+  /** The fraction of traces to keep. */
+  readonly samplingRatio: number;
+  readonly batching: Omit<BatchSpanProcessorOptions, "exporter">;
+  readonly spanLimits: SpanLimits;
   /** Variables that are set but have no effect, with the reason. Never includes values, which may be secret. */
   readonly ignored: readonly { readonly variable: string; readonly reason: string }[];
 }
@@ -21,6 +26,8 @@ const supported = new RegExp(
   ].join("|")})$`,
 );
 
+const samplers = ["always_on", "always_off", "traceidratio"].flatMap((name) => [name, `parentbased_${name}`]);
+
 /** Interprets the `OTEL_*` variables. As the specification requires, an empty or invalid value counts as unset. */
 export function readOtelEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
@@ -33,8 +40,22 @@ export function readOtelEnvironment(
   const choice = <T extends string>(variable: string, choices: readonly T[]): T | undefined => {
     const found = choices.find((each) => each === read(variable).toLowerCase());
     if (found === undefined && read(variable) !== "")
-      ignored.push({ variable, reason: `must be ${choices.join(" or ")}` });
+      ignored.push({ variable, reason: `invalid value: must be ${choices.join(" or ")}` });
     return found;
+  };
+  const number = (variable: string, max = Infinity): number | undefined => {
+    if (read(variable) === "") return undefined;
+    const value = Number(read(variable));
+    if (value >= 0 && value <= max) return value;
+    const range = max === Infinity ? "of at least 0" : `from 0 to ${max}`;
+    ignored.push({ variable, reason: `must be a number ${range}` });
+    return undefined;
+  };
+  // No trace has a remote parent, so every sampler amounts to a ratio.
+  const samplerRatio = (): number => {
+    const sampler = choice("OTEL_TRACES_SAMPLER", samplers);
+    if (sampler?.endsWith("traceidratio")) return number("OTEL_TRACES_SAMPLER_ARG", 1) ?? 1;
+    return sampler?.endsWith("always_off") ? 0 : 1;
   };
 
   const tracesUrl = read("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT");
@@ -54,6 +75,24 @@ export function readOtelEnvironment(
       choice("OTEL_EXPORTER_OTLP_PROTOCOL", protocols) ??
       "http/json",
     hasTimeout: read("OTEL_EXPORTER_OTLP_TRACES_TIMEOUT") !== "" || read("OTEL_EXPORTER_OTLP_TIMEOUT") !== "",
+    samplingRatio: samplingRatio < 1 ? samplingRatio : samplerRatio(),
+    // The defaults are the specification's.
+    batching: {
+      scheduledDelayMillis: number("OTEL_BSP_SCHEDULE_DELAY") ?? 5_000,
+      exportTimeoutMillis: number("OTEL_BSP_EXPORT_TIMEOUT") ?? 30_000,
+      maxQueueSize: number("OTEL_BSP_MAX_QUEUE_SIZE") ?? 2_048,
+      maxExportBatchSize: number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE") ?? 512,
+    },
+    spanLimits: {
+      attributeCountLimit:
+        number("OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT") ?? number("OTEL_ATTRIBUTE_COUNT_LIMIT") ?? 128,
+      attributeValueLengthLimit:
+        number("OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT") ??
+        number("OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT") ??
+        Infinity,
+      eventCountLimit: number("OTEL_SPAN_EVENT_COUNT_LIMIT") ?? 128,
+      linkCountLimit: number("OTEL_SPAN_LINK_COUNT_LIMIT") ?? 128,
+    },
     ignored,
   };
 }

@@ -12,18 +12,16 @@ import { OTLPTraceExporter as JsonExporter } from "@opentelemetry/exporter-trace
 import { OTLPTraceExporter as ProtobufExporter } from "@opentelemetry/exporter-trace-otlp-proto";
 import { detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
 import {
-  BasicTracerProvider,
   BatchSpanProcessor,
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
+  TracerProvider,
   type SpanExporter,
-} from "@opentelemetry/sdk-trace-base";
+} from "@opentelemetry/sdk-trace";
 import type { OtelEnvironment } from "./otel-environment.ts";
 
 /** Where spans are exported, and the resource attributes of this process. */
-export interface OtlpTracerOptions extends Pick<OtelEnvironment, "url" | "protocol" | "hasTimeout"> {
-  /** The fraction of traces to keep. At 1, `OTEL_TRACES_SAMPLER` applies. */
-  readonly samplingRatio: number;
+export interface OtlpTracerOptions extends Omit<OtelEnvironment, "disabled" | "ignored"> {
   readonly version: string;
   readonly geoTag: string;
   readonly log: Logger;
@@ -39,8 +37,8 @@ const scope = "meridian";
 /** Exports spans in batches with OTLP over HTTP. Import this module only when tracing is enabled. */
 export function otlpTracer(options: OtlpTracerOptions): OtlpTracer {
   using _warnings = logConfigurationWarnings(options.log);
-  const { samplingRatio } = options;
-  const provider = new BasicTracerProvider({
+  const { samplingRatio, batching, spanLimits } = options;
+  const provider = new TracerProvider({
     resource: resourceFromAttributes({
       "service.name": serviceName,
       "service.version": options.version,
@@ -49,7 +47,8 @@ export function otlpTracer(options: OtlpTracerOptions): OtlpTracer {
     ...(samplingRatio < 1
       ? { sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(samplingRatio) }) }
       : {}),
-    spanProcessors: [new BatchSpanProcessor(createExporter(options))],
+    spanLimits,
+    spanProcessors: [new BatchSpanProcessor({ ...batching, exporter: createExporter(options) })],
   });
   const tracer = provider.getTracer(scope, options.version);
   return {

@@ -226,7 +226,7 @@ export class HttpExchange {
   #break(): void {
     const response = this.#response;
     if (!isHttp2(response)) response.destroy();
-    // `close` may end the stream normally before resetting it, so use `destroy`. Defer it, because Node 20 may not send
+    // `close` may end the stream normally before resetting it, so use `destroy`. Defer it, because Node may not send
     // a reset that is issued while it delivers the connection's data.
     else setImmediate(() => response.stream?.destroy(new Error("the response was aborted")));
   }

@@ -276,7 +276,7 @@ async function startServer(
   });
   server.on("stream", (stream, headers) => {
     stream.on("error", () => {});
-    answer(stream, String(headers[":path"]));
+    answer(stream as ServerHttp2Stream, String(headers[":path"]));
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");

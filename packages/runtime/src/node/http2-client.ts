@@ -100,7 +100,7 @@ export class Http2Connection implements HttpTransport {
     const headers = await this.#head(stream, request);
     if (headers === "declined") return "declined";
     this.#answered = true;
-    // Node 20 never frees request data that the server did not read, regardless of how the stream ends.
+    // Node may never free request data that the server did not read, regardless of how the stream ends.
     if (!stream.writableFinished && request.body !== undefined) this.#retire();
     this.#noteActivity();
     return {
@@ -254,8 +254,8 @@ export class Http2Connection implements HttpTransport {
 }
 
 /**
- * Resets the stream with CANCEL. The reset is deferred: if it is issued while Node 20 delivers this connection's data,
- * it is not sent until more data arrives.
+ * Resets the stream with CANCEL. The reset is deferred: if it is issued while Node delivers this connection's data,
+ * it may not be sent until more data arrives.
  */
 function cancel(stream: ClientHttp2Stream): void {
   setImmediate(() => {

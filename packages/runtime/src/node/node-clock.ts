@@ -49,7 +49,7 @@ let isTurnScheduled = false;
 
 /**
  * Runs one callback per iteration of the event loop, so that I/O waits for one slice of work however many tasks yield.
- * Timers would not do: Node 20 runs them for as long as any is due, so two tasks could keep it from polling for I/O.
+ * Timers would not do: each waits at least 1 ms, and all that are due run before Node polls for I/O.
  */
 function awaitTurn(queue: TurnQueue, callback: () => void): () => void {
   const entry = { callback };

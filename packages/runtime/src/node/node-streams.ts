@@ -1,4 +1,4 @@
-import { createServer, Socket } from "node:net";
+import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
@@ -58,7 +58,7 @@ export async function serveNodeStreams(options: StreamServerOptions, log: Logger
  * option for servers, so the handle is moved to a new socket.
  */
 function readingInto(buffer: Uint8Array, accepted: Socket): Socket {
-  const handle: unknown = Reflect.get(accepted, "_handle");
+  const handle = Reflect.get(accepted, "_handle") as SocketConstructorOpts["handle"];
   Reflect.set(accepted, "_handle", null);
   const callback = (length: number): boolean => {
     socket.emit("data", buffer.subarray(0, length));

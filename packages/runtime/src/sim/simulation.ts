@@ -1,5 +1,4 @@
 import type { Endpoint } from "../endpoint.ts";
-import { getOrInsert } from "../get-or-insert.ts";
 import type { LogFields, Logger } from "../logger.ts";
 import type { Random } from "../random.ts";
 import { Fabric, defaultTcpConditions, type TcpConditions } from "./fabric.ts";
@@ -269,7 +268,7 @@ class VirtualWorld implements World {
   }
 
   random(purpose: string): Prng {
-    return getOrInsert(this.#sources, purpose, () => new Prng(this.#seed, purpose));
+    return this.#sources.getOrInsertComputed(purpose, () => new Prng(this.#seed, purpose));
   }
 }
 

@@ -73,7 +73,9 @@ export function serviceAccountAdmission(context: ApiContext): AdmissionPlugin {
         return { ...pod, spec: mounts ? withTokenVolume(spec, newName) : spec };
       },
       // A webhook may have changed the account.
-      validate: async (pod) => void (await accountOf(pod)),
+      validate: async (pod) => {
+        await accountOf(pod);
+      },
     };
   };
 }

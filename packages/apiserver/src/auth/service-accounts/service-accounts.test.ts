@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { createPublicKey, type JsonWebKey, verify } from "node:crypto";
+import { createPublicKey, verify, type webcrypto } from "node:crypto";
 import { test } from "node:test";
 import { createApiServer } from "../../api-server.ts";
 import { TestApi, type TestJson } from "../../testdata/test-api.ts";
@@ -109,7 +109,9 @@ for (const tokenAlgorithm of ["EdDSA", "RS256"] as const) {
     const { body } = await api.get("/.well-known/openid-configuration", headers);
     assert.deepEqual(body["id_token_signing_alg_values_supported"], [tokenAlgorithm]);
     assert.equal(body["jwks_uri"], "https://api.test/openid/v1/jwks");
-    const { keys } = JSON.parse((await api.get("/openid/v1/jwks", headers)).text) as { keys: [JsonWebKey] };
+    const { keys } = JSON.parse((await api.get("/openid/v1/jwks", headers)).text) as {
+      keys: [webcrypto.JsonWebKey & { kid: string }];
+    };
     assert.equal(keys[0].d, undefined);
     const end = token.lastIndexOf(".");
     const key = createPublicKey({ key: keys[0], format: "jwk" });

@@ -9,7 +9,6 @@ import {
   type StatusCause,
 } from "@meridian/kube";
 import type { FieldDescription, MessageDescription } from "@meridian/kube/built-in";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { collectionsMax, tooManyCollections } from "../../json/json-text.ts";
 import { scalars } from "./scalars.ts";
 
@@ -166,7 +165,7 @@ const unsetValues = new Map<MessageDescription, readonly (readonly [string, Json
 
 /** The fields that JSON has even if they are unset, with their values. Objects share these values. */
 function unsetValuesOf(message: MessageDescription): readonly (readonly [string, Json])[] {
-  return getOrInsert(unsetValues, message, () =>
+  return unsetValues.getOrInsertComputed(message, () =>
     [...message.properties].flatMap(([name, field]): (readonly [string, Json])[] => {
       if (field.default !== undefined && (field.default || field.presence === "*"))
         return [[name, field.default]];

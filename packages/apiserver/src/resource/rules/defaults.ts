@@ -1,5 +1,4 @@
 import { isJsonArray, isJsonObject, type Json, type JsonObject, ownField, setField } from "@meridian/kube";
-import { extended } from "../../extended.ts";
 import { type ApiObject, asJson, asObject } from "../definition.ts";
 
 /**
@@ -32,7 +31,7 @@ export function withDefaults(value: Json, table: Defaults): Json {
     const next = defaulted(current, table[field], result);
     if (next === current) continue;
     // Copy only once, because a table can come from the request, as a container's limits do.
-    if (result === value) result = extended(value, {});
+    if (result === value) result = { ...value };
     if (next !== undefined) setField(result, field, next);
     else result = Object.fromEntries(Object.entries(result).filter(([name]) => name !== field));
   }

@@ -139,7 +139,12 @@ export class EtcdClient implements Disposable {
       });
     });
     stream.write({ create: range });
-    return { ended, requestProgress: () => void (open && stream.write({ progress: {} })) };
+    return {
+      ended,
+      requestProgress: () => {
+        if (open) stream.write({ progress: {} });
+      },
+    };
   }
 
   [Symbol.dispose](): void {

@@ -1,5 +1,4 @@
 import type { HttpClientRequest } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 
 /** Delivered watch events, oldest first. Watches with the same path and selectors share one history. */
 export class WatchHistory {
@@ -10,6 +9,6 @@ export class WatchHistory {
     const [path = "", search] = target.split("?");
     const query = new URLSearchParams(search);
     const objects = `${path}?${query.get("labelSelector") ?? ""}&${query.get("fieldSelector") ?? ""}`;
-    return getOrInsert(this.#lines, objects, () => []);
+    return this.#lines.getOrInsertComputed(objects, () => []);
   }
 }

@@ -85,7 +85,11 @@ const planted: readonly {
       subject() {
         let count = 0;
         return {
-          handler: { onAdd: () => void count++ },
+          handler: {
+            onAdd: () => {
+              count++;
+            },
+          },
           check: (objects) => assert.equal(count, objects.length, "it counts what is gone"),
         };
       },

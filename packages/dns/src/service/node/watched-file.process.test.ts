@@ -61,7 +61,7 @@ test("an inherited database counts against the memory limit, and one that failed
     recordBits: 24,
     networks: { "192.0.0.0/8": { datacenter: "eu" } },
   });
-  const metadataAt = Buffer.from(database).lastIndexOf("\xab\xcd\xefMaxMind.com", undefined, "latin1");
+  const metadataAt = Buffer.from(database).lastIndexOf("\xab\xcd\xefMaxMind.com", "latin1");
   const source = open();
   await writeFile(path, "partial");
   assert.match(await problemsOf(source), /may be incomplete/);

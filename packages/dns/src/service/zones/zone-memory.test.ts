@@ -149,7 +149,9 @@ test("after a failed check, TLS clients may use 4 MiB without another collection
     release() {},
     collectIfDue() {},
     collectOnce() {},
-    collect: () => void state.collections++,
+    collect: () => {
+      state.collections++;
+    },
   };
   const memory = { limitBytes: 256 * mebibyte, neededBytes: () => state.live * mebibyte, collector };
   const settings = { workers: 1, listen: [], primaryZones: {} };

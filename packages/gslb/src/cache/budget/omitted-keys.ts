@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 
 /** A `returning` object is expected back. One that a list has admitted is readable only when that list ends. */
@@ -18,7 +17,7 @@ export class OmittedKeys {
   }
 
   set(key: string, state: State): void {
-    getOrInsert(this.#byNamespace, namespaceOf(key), () => new Map<string, State>()).set(key, state);
+    this.#byNamespace.getOrInsertComputed(namespaceOf(key), () => new Map<string, State>()).set(key, state);
   }
 
   /** @returns whether it had the key */

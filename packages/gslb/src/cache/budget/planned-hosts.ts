@@ -1,6 +1,5 @@
 import { deepEqual } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { KeyTimers } from "../../tasks/key-timers.ts";
 import { namespaceOf } from "../../tasks/namespace-of.ts";
 import type { CacheDemand, ServedGslb } from "./allocate-cache.ts";
@@ -41,7 +40,10 @@ export class PlannedHosts {
   set(key: string, served: ServedGslb | undefined): boolean {
     if (served === undefined) return this.delete(key);
     if (this.#expired.has(key)) return false;
-    const inNamespace = getOrInsert(this.#served, namespaceOf(key), () => new Map<string, ServedGslb>());
+    const inNamespace = this.#served.getOrInsertComputed(
+      namespaceOf(key),
+      () => new Map<string, ServedGslb>(),
+    );
     if (deepEqual(inNamespace.get(key), served)) return false;
     if (!inNamespace.has(key)) this.#timers.set(namespaceOf(key), stallMs);
     inNamespace.set(key, served);

@@ -1,5 +1,4 @@
 import { findCondition, objectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { addressesOf, hasTargets, isPrivateAddress } from "../../names/address-family.ts";
 import { addressFilterAnnotation } from "../../policy/address-filter.ts";
 import { internalAnswersAnnotation } from "../../policy/internal-answers.ts";
@@ -132,7 +131,7 @@ export function mixedAddressWarnings(
   // Thousands of hosts can have the same addresses, so each is parsed only once.
   const known = new Map<string, boolean>();
   const isPrivate = (address: string): boolean =>
-    getOrInsert(known, address, () => isPrivateAddress(address));
+    known.getOrInsertComputed(address, () => isPrivateAddress(address));
   // The warning appears in the clusters that have the private addresses.
   const mixed = hosts.find(({ exposed, views }, index) => {
     if (exposed === hosts[index - 1]?.exposed && views === hosts[index - 1]?.views) return false;
@@ -299,7 +298,7 @@ function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | 
     for (const view of views) {
       const hasGslb = view.family === "A" ? peerHasGslb(view) : undefined;
       isReported ||= hasGslb !== undefined;
-      if (hasGslb === false) getOrInsert(missing, view.geoTag, () => []).push(host);
+      if (hasGslb === false) missing.getOrInsertComputed(view.geoTag, () => []).push(host);
     }
   if (!isReported) return undefined;
   if (missing.size === 0) return satisfied("PeersCarry", "all reporting peers have a matching Gslb");

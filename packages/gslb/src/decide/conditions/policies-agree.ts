@@ -1,5 +1,4 @@
 import { findCondition } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import { comparedSettings } from "../../policy/policy-table.ts";
 import { settingsOf, type PublishedPolicy } from "../../policy/published-policy.ts";
 import { parsePublishedPolicy, publishedPolicyText, unsupportedSetting } from "../../protocol/policy-text.ts";
@@ -45,12 +44,12 @@ export function* policyDifference(
     for (const { family, geoTag, policyText, policyTtl = policy.ttlSeconds } of views) {
       if (family !== "A" || policyText === undefined) continue;
       if (withoutNamespace(policyText) === ownText && policyTtl === policy.ttlSeconds) continue;
-      const settings = getOrInsert(settingsByPolicy, `${policyTtl} ${policyText}`, () =>
+      const settings = settingsByPolicy.getOrInsertComputed(`${policyTtl} ${policyText}`, () =>
         shortText(differingSettings(policy, policyText, policyTtl)),
       );
       if (settings === "") continue;
       if (fleet?.(zone).standingPeers?.includes(geoTag) !== true) maybeOlder.add(geoTag);
-      getOrInsert(hostsByDifference, `peer ${geoTag} has ${settings}`, () => []).push(host);
+      hostsByDifference.getOrInsertComputed(`peer ${geoTag} has ${settings}`, () => []).push(host);
     }
     if (hostsByDifference.size >= messagePartsMax) break;
     yield;

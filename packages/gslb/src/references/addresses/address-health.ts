@@ -1,5 +1,4 @@
 import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, ProxyHealth, ReferenceOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { familyOf } from "../../names/address-family.ts";
 import {
@@ -74,8 +73,8 @@ function judgeHosts(reference: Resolved, facts: AddressFacts): Resolved {
     const { dataPlane, outage: before, ...rest } = server;
     if (dataPlane === undefined) return server;
     const exposed = facts.exposed.hosts?.get(server.host) ?? facts.exposed;
-    const ofAddresses = getOrInsert(verdicts, exposed, () => new Map<DataPlane, Verdict>());
-    const { outage, downAddresses } = getOrInsert(ofAddresses, dataPlane, () =>
+    const ofAddresses = verdicts.getOrInsertComputed(exposed, () => new Map<DataPlane, Verdict>());
+    const { outage, downAddresses } = ofAddresses.getOrInsertComputed(dataPlane, () =>
       judge({ dataPlane, outage: before, known }, { ...facts, exposed }),
     );
     if (outage === before && downAddresses === undefined) return server;

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
 import { noTargets } from "../../names/address-family.ts";
 import { canonicalName } from "../../names/dns-name.ts";
@@ -69,7 +68,9 @@ function addressesOfLastGateways(
       addressesFrom(gateways.flatMap(({ entries }, at) => (accepts[at] ? entries! : [])));
     hosts.set(
       host,
-      getOrInsert(outcomes, accepts.join(), () => exposedAddresses(gslb, { ...sources, objectAddresses })),
+      outcomes.getOrInsertComputed(accepts.join(), () =>
+        exposedAddresses(gslb, { ...sources, objectAddresses }),
+      ),
     );
   }
   return { source: objectSource, hosts };

@@ -427,5 +427,5 @@ test("an old Node is refused before anything is loaded", async () => {
     });
   });
   assert.equal(ended.code, 1);
-  assert.match(ended.printed, /requires Node\.js 20\.19 or newer, but found 18\.20\.0/);
+  assert.match(ended.printed, /requires Node\.js 26 or newer, but found 18\.20\.0/);
 });

@@ -1,5 +1,4 @@
 import { labelSelectorFromSpec, objectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import {
   gatewayGroup,
@@ -114,7 +113,7 @@ export function grantChecker(route: Route, reads: RecordedReads): IsGranted {
     );
   const byNamespace = new Map<string, ReadonlySet<string>>();
   return ({ group, kind, namespace, name }) => {
-    const granted = getOrInsert(byNamespace, namespace, () => grantedIn(namespace));
+    const granted = byNamespace.getOrInsertComputed(namespace, () => grantedIn(namespace));
     return granted.has(`${group} ${kind} ${name}`) || granted.has(`${group} ${kind} `);
   };
 }

@@ -1,5 +1,4 @@
 import type { Ingress, IngressBackend } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
@@ -33,7 +32,7 @@ export function* ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRea
   const resolve = (backend: IngressBackend): readonly Backend[] => {
     const { name = "", port } = backend.service ?? {};
     if (name === "" || port?.name !== albActionPort) return backendsOf(backend, ingress);
-    const found = getOrInsert(actions, name, () => albActionBackends(ingress, name, reads.cost));
+    const found = actions.getOrInsertComputed(name, () => albActionBackends(ingress, name, reads.cost));
     if (!("reason" in found)) {
       reads.cost.spend(8 * found.length, hostsAndBackends);
       return found;

@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { IstioMatch, IstioRoute, IstioServer, VirtualService } from "../../../resources/istio.ts";
 import {
@@ -47,8 +46,7 @@ export class IstioRoutes {
 
   /** The backends of the routes that can match this traffic. */
   backends(traffic: Traffic): readonly Backend[] {
-    const byGateway = getOrInsert(
-      this.#byServer,
+    const byGateway = this.#byServer.getOrInsertComputed(
       traffic.server,
       () => new Map<string, readonly Backend[]>(),
     );
@@ -76,7 +74,7 @@ export class IstioRoutes {
     for (const route of routes) {
       const { match = [], delegate } = route;
       this.#cost.spend(
-        getOrInsert(this.#matchCosts, route, () => matchCost(route)) * textCost(traffic.host),
+        this.#matchCosts.getOrInsertComputed(route, () => matchCost(route)) * textCost(traffic.host),
         hostsAndBackends,
       );
       this.#hasHostConditions ||= match.some(

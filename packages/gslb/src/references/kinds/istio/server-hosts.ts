@@ -1,4 +1,3 @@
-import { getOrInsert } from "@meridian/runtime/internal";
 import { memoizeOnList } from "../../../decide/memoize-on-list.ts";
 import { canonicalName } from "../../../names/dns-name.ts";
 import type { IstioServer } from "../../../resources/istio.ts";
@@ -30,7 +29,7 @@ export class ServerHosts {
     for (const server of servers)
       for (const entry of server.hosts ?? []) {
         const [from = "", name = ""] = entry.includes("/") ? entry.split("/") : ["*", entry];
-        const scope = getOrInsert(this.#scopes, from, (): Scope => ({
+        const scope = this.#scopes.getOrInsertComputed(from, (): Scope => ({
           all: [],
           wildcards: [],
           byName: new Map(),
@@ -38,7 +37,7 @@ export class ServerHosts {
         const host = { server, name, position: position++ };
         scope.all.push(host);
         if (isPattern(name)) scope.wildcards.push(host);
-        else getOrInsert(scope.byName, canonicalName(name), (): ServerHost[] => []).push(host);
+        else scope.byName.getOrInsertComputed(canonicalName(name), (): ServerHost[] => []).push(host);
       }
   }
 

@@ -1,5 +1,4 @@
 import { objectKey } from "@meridian/kube";
-import { getOrInsert } from "@meridian/runtime/internal";
 import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../../resources/gslb.ts";
@@ -161,7 +160,7 @@ function bindingOf(
       label: (name) => only?.spec?.selector?.[name] ?? selector?.[name],
     },
     frontendOf: (server) =>
-      getOrInsert(frontends, server, () => ({ gateway, ...serverState(server, services, reads) })),
+      frontends.getOrInsertComputed(server, () => ({ gateway, ...serverState(server, services, reads) })),
   };
 }
 
