@@ -10,7 +10,7 @@ import { createBackends, createProxy, hostOf, refTo } from "./routing-helpers.ts
 interface Api {
   readonly gateway: ResourceType;
   readonly route: ResourceType;
-  readonly gatewaySpec: (name: string) => object;
+  readonly gatewaySpec: (name: string, label?: string) => object;
   readonly routeSpec: (labels: readonly string[]) => object;
 }
 
@@ -23,7 +23,9 @@ const apis: readonly Api[] = [
   {
     gateway: foreignType("gateway.networking.k8s.io", "v1", "Gateway"),
     route: foreignType("gateway.networking.k8s.io", "v1", "HTTPRoute"),
-    gatewaySpec: (name) => ({ listeners: [{ name, port: 80, protocol: "HTTP", hostname: hostOf(name) }] }),
+    gatewaySpec: (name, label = name) => ({
+      listeners: [{ name, port: 80, protocol: "HTTP", hostname: hostOf(label) }],
+    }),
     routeSpec: (labels) => ({
       hostnames: labels.map(hostOf),
       parentRefs: names.map((name) => ({ name })),
@@ -33,9 +35,9 @@ const apis: readonly Api[] = [
   {
     gateway: foreignType("networking.istio.io", "v1", "Gateway"),
     route: foreignType("networking.istio.io", "v1", "VirtualService"),
-    gatewaySpec: (name) => ({
+    gatewaySpec: (name, label = name) => ({
       selector: { proxy: name },
-      servers: [{ port: { number: 80, protocol: "HTTP" }, hosts: [hostOf(name)] }],
+      servers: [{ port: { number: 80, protocol: "HTTP" }, hosts: [hostOf(label)] }],
     }),
     routeSpec: (labels) => ({
       hosts: labels.map(hostOf),
@@ -126,6 +128,72 @@ for (const api of apis) {
     }
   });
 
+  for (const labels of [names, ["left", "other"]])
+    test(`${kind}: a host that returns to its ignored Gateway follows the proxy, beside ${labels[1]}`, async (t) => {
+      const { fixture, ignore, answers } = await open(t, api, { labels });
+      await ignore(["left"]);
+      await fixture.patch(api.route, "app", { spec: api.routeSpec(labels.slice(1)) });
+      assert.deepEqual(await answers(["left"]), ["nxdomain"]);
+      await fixture.patch(api.route, "app", { spec: api.routeSpec(labels) });
+      assert.deepEqual(await answers(["left"]), [left]);
+      await fixture.setReady("left", false);
+      assert.deepEqual(await answers(["left"]), ["nodata"]);
+    });
+
+  test(`${kind}: a host returns to an ignored Gateway that accepted all hosts`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await fixture.patch(api.gateway, "left", { spec: api.gatewaySpec("left", "*") });
+    await fixture.remove(api.gateway, "right");
+    assert.deepEqual(await answers(), [left, left]);
+    await ignore(["left"]);
+    await fixture.patch(api.route, "app", { spec: api.routeSpec(["left"]) });
+    assert.deepEqual(await answers(), [left, "nxdomain"]);
+    await fixture.patch(api.route, "app", { spec: api.routeSpec(names) });
+    assert.deepEqual(await answers(), [left, left]);
+  });
+
+  test(`${kind}: hosts return to an ignored Gateway when the route is recreated`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["left"]);
+    await fixture.remove(api.route, "app");
+    assert.deepEqual(await answers(), ["nodata", "nodata"]);
+    await fixture.create(api.route, "app", { spec: api.routeSpec(names) });
+    assert.deepEqual(await answers(), [left, right]);
+  });
+
+  test(`${kind}: if the status lists no Gateways, an ignored one does not get the hosts of another`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["left"]);
+    await fixture.patchStatus(gslbType, "app", { gateways: null });
+    await fixture.restart();
+    await fixture.settle(15_000);
+    assert.deepEqual(await answers(), [left, right]);
+    await fixture.setReady("right", false);
+    assert.deepEqual(await answers(), [left, "nodata"]);
+  });
+
+  test(`${kind}: an ignored Gateway does not inherit the address of the Gslb's previous Ingress`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api, { labels: ["left"] });
+    await ignore(["left"]);
+    await fixture.ingress("app", { [hostOf("left")]: "up" });
+    await fixture.patchStatus(ingressType, "app", { loadBalancer: { ingress: [{ ip: addresses.right }] } });
+    await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(ingressType, "app") } });
+    assert.deepEqual(await answers(["left"]), [right]);
+    await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(api.route, "app") } });
+    assert.deepEqual(await answers(["left"]), ["nodata"]);
+  });
+
+  test(`${kind}: hosts of an ignored route keep their own addresses if the status lacks those of a Gateway`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["app"]);
+    const { gateways } = (await fixture.find<Gslb>(gslbType, "app"))!.status!;
+    const [first, { addresses: _unknown, ...second }] = gateways as [object, { addresses?: unknown }];
+    await fixture.patchStatus(gslbType, "app", { gateways: [first, second] });
+    await fixture.restart();
+    await fixture.settle(15_000);
+    assert.deepEqual(await answers(), [left, right]);
+  });
+
   test(`${kind}: a wildcard keeps only the hosts that its ignored Gateways accepted`, async (t) => {
     const { ignore, answers } = await open(t, api, { labels: ["*"] });
     await ignore(names);
@@ -212,6 +280,35 @@ test("a host does not get the address of a Gateway whose listener failed before 
   assert.deepEqual(await answers(), [left, "nodata"]);
   await ignore(["app"]);
   assert.deepEqual(await answers(), [left, "nodata"]);
+});
+
+test("an ignored Gateway that has refused the route does not return when the route is ignored too", async (t) => {
+  const api = apis[0]!;
+  const { fixture, ignore, answers } = await open(t, api, { labels: ["right"] });
+  await fixture.patch(api.gateway, "left", { spec: api.gatewaySpec("left", "*") });
+  assert.deepEqual(await answers(["right"]), [`data ${addresses.left},${addresses.right}`]);
+  await ignore(["left"]);
+  const conditions = [{ type: "Accepted", status: "False", reason: "NotAllowedByListeners", message: "" }];
+  await fixture.patchStatus(api.route, "app", { parents: [{ parentRef: { name: "left" }, conditions }] });
+  assert.deepEqual(await answers(["right"]), [right]);
+  await ignore(["app"]);
+  assert.deepEqual(await answers(["right"]), [right]);
+});
+
+test("a host that a ListenerSet adds to an ignored Gateway stays served when the route is ignored too", async (t) => {
+  const api = apis[0]!;
+  const listenerSet = foreignType("gateway.networking.k8s.io", "v1", "ListenerSet");
+  const setSpec = (label: string) => ({ parentRef: { name: "left" }, ...api.gatewaySpec("set", label) });
+  const { fixture, ignore, answers } = await open(t, api, { labels: ["left", "other"] });
+  await fixture.define(listenerSet);
+  await fixture.create(listenerSet, "set", { spec: setSpec("left") });
+  await fixture.patch(api.route, "app", { spec: { parentRefs: [{ kind: "ListenerSet", name: "set" }] } });
+  await fixture.settle(60_000);
+  await ignore(["left"]);
+  await fixture.patch(listenerSet, "set", { spec: setSpec("*") });
+  assert.deepEqual(await answers(["left", "other"]), [left, left]);
+  await ignore(["app"]);
+  assert.deepEqual(await answers(["left", "other"]), [left, left]);
 });
 
 test("the status does not repeat a long list of a Gateway's addresses", async (t) => {

@@ -16,18 +16,15 @@ export function gatewayStatuses(
   { outcome, reads, objectAddresses }: ResolvedReference,
   { listsAddresses }: { readonly listsAddresses: boolean },
 ): readonly GslbGateway[] | undefined {
-  if (outcome.kind !== "resolved")
-    return outcome.kind === "failed" && outcome.gone
-      ? undefined
-      : gslb.status?.gateways?.slice(0, gatewaysMax);
+  if (outcome.kind !== "resolved") return gslb.status?.gateways?.slice(0, gatewaysMax);
   const { gatewayHosts, servers } = outcome;
   if (gatewayHosts === undefined || gatewayHosts.size > gatewaysMax) return undefined;
   const current = new Set(servers.map(({ host }) => canonicalName(host)));
   const gateways = Array.from(gatewayHosts, ([name, accepted]): GslbGateway => {
     const served = accepted.filter((host) => current.has(canonicalName(host)));
-    if (served.length === current.size) return { name };
     // A host that has left the route is kept for an ignored Gateway, because it may return. One that the budget refuses is not.
-    return { name, hosts: outcome.overBudgetHosts === undefined ? accepted : served };
+    const hosts = outcome.overBudgetHosts === undefined ? accepted : served;
+    return hosts.length === current.size && served.length === current.size ? { name } : { name, hosts };
   });
   const listings = gateways.reduce((sum, { hosts = [] }) => sum + hosts.length, 0);
   if (listings > listingsPerHostMax * Math.max(current.size, gatewaysMax)) return undefined;

@@ -10,15 +10,22 @@ function lastGateway({ status }: Gslb, name: string): GslbGateway | undefined {
   return status?.gateways?.slice(0, gatewaysMax).find((gateway) => gateway.name === name);
 }
 
-/** The hosts that a Gateway accepted when it was last read. If the status lists no Gateways, those that had backends. */
+/** The hosts that a Gateway accepted when it was last read, or may have accepted if the status lists no Gateways. */
 export function lastAcceptedHosts(gslb: Gslb, name: string, { cost }: RecordedReads): readonly string[] {
-  const { servers = [], serviceHealth = {}, gateways } = gslb.status ?? {};
+  const { servers = [], gateways } = gslb.status ?? {};
   const last = lastGateway(gslb, name);
   cost.spend(8 * (last?.hosts ?? servers).length, "combinations of hosts and Gateways");
-  if (gateways !== undefined && last === undefined) return [];
-  if (last?.hosts !== undefined) return last.hosts;
+  if (gateways === undefined) return assumedHosts(gslb);
+  if (last === undefined) return [];
+  return last.hosts ?? servers.flatMap(({ host }) => host || []);
+}
+
+/** The hosts that had backends, unless the status is from a reference without Gateways, such as an Ingress. */
+function assumedHosts({ status }: Gslb): readonly string[] {
+  const { servers = [], serviceHealth = {}, proxies = [] } = status ?? {};
+  if (proxies.length > 0 && proxies[0]!.gateway === undefined) return [];
   return servers.flatMap(({ host, services = [] }) =>
-    host && (last !== undefined || services.length > 0 || serviceHealth[host] === "Healthy") ? host : [],
+    host && (services.length > 0 || serviceHealth[host] === "Healthy") ? host : [],
   );
 }
 

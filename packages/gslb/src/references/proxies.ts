@@ -163,7 +163,8 @@ export function proxyState(
 
 /** The frontend of a Gateway that the cache budget omits, from the Services that the Gslb's status lists for it. */
 export function ignoredFrontend(gateway: string, gslb: Gslb, reads: RecordedReads): Frontend {
-  return { gateway, ...proxyState({ gateway, addresses: [], port: unknownPort }, gslb, reads) };
+  const state = proxyState({ gateway, addresses: [], port: unknownPort }, gslb, reads);
+  return { gateway, isAssumed: gslb.status?.gateways === undefined, ...state };
 }
 
 /** The frontend of a kind whose hosts are served on port 80 or 443, at the addresses in its status. */

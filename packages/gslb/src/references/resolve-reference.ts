@@ -16,7 +16,6 @@ import {
   type ObjectAddresses,
   type Routing,
 } from "./kinds/reference-kind.ts";
-import { lastAcceptedHosts } from "./last-gateways.ts";
 import { misplacedAnnotations } from "./misplaced-annotations.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
@@ -157,10 +156,11 @@ function* routedOutcome(
   const hosts = grace
     ? routing.hosts.filter(({ host }) => grace.hosts.has(canonicalName(host)))
     : routing.hosts;
-  const { servers, notes, proxies, gatewayHosts, ...list } = yield* serverList(hosts, gslb, reads);
-  // What an ignored Gateway accepts must outlast a fault of the route.
-  for (const name of routing.ignoredGateways ?? [])
-    gatewayHosts.set(name, lastAcceptedHosts(gslb, name, reads));
+  const { servers, notes, proxies, gatewayHosts, ...list } = yield* serverList(
+    { ...routing, hosts },
+    gslb,
+    reads,
+  );
   const problems = [...routing.problems, ...list.problems].slice(0, messagesMax);
   const warnings = misplacedAnnotations(gslb, reads.annotated);
   return {

@@ -13,7 +13,9 @@ import { groupBy } from "../text/group-by.ts";
 import { joinMessages, shortText } from "../text/short-text.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
-import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
+import type { Frontend, HostRouting, RoutedHosts } from "./kinds/reference-kind.ts";
+import { lastAcceptedHosts } from "./last-gateways.ts";
+import { ignoredFrontend } from "./proxies.ts";
 import type { RecordedReads } from "./reference-source.ts";
 import { hostsAndBackends, valueCost } from "./resolution-cost.ts";
 
@@ -22,13 +24,13 @@ export interface ServerList {
   readonly problems: readonly ReferenceProblem[];
   readonly notes: readonly string[];
   readonly proxies: readonly GslbProxy[];
-  /** The hosts that each Gateway accepts. */
-  readonly gatewayHosts: Map<string, readonly string[]>;
+  /** The hosts that each Gateway accepts, unless it or the host's listener has failed. */
+  readonly gatewayHosts: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
 export function* serverList(
-  rules: readonly HostRouting[],
+  { hosts: rules, ignoredGateways = [] }: RoutedHosts,
   gslb: Gslb,
   reads: RecordedReads,
 ): Steps<ServerList> {
@@ -64,7 +66,7 @@ export function* serverList(
       cost.spend(2 * list.length, hostsAndBackends);
       for (const backend of list) backends.add(backend);
     }
-    const frontends = distinct(own.map(({ frontend }) => frontend));
+    const frontends = preferCertain(distinct(own.map(({ frontend }) => frontend)));
     const state = stateOf(frontends);
     cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
     const host = hostOf(own[0]!);
@@ -74,6 +76,12 @@ export function* serverList(
     servers.push({ host, ...(yield* services.of(host, [...backends])), ...state });
     yield;
   }
+  // What is known of an ignored Gateway must outlast a mistake in the route.
+  for (const { name, keepsHosts } of ignoredGateways)
+    if (keepsHosts && gslb.status?.gateways !== undefined)
+      gatewayHosts.set(name, [...lastAcceptedHosts(gslb, name, reads)]);
+    else gatewayHosts.getOrInsert(name, []);
+  const ignored = ignoredGateways.map(({ name }) => ignoredFrontend(name, gslb, reads));
   const invalid = booleanAnnotationProblems(gslb).map((message) => ({
     reason: "InvalidAnnotation" as const,
     message,
@@ -82,14 +90,20 @@ export function* serverList(
     servers,
     problems: [...invalid, ...services.problems],
     notes: services.notes,
-    proxies: proxiesOf(rules),
+    proxies: proxiesOf([...distinct(rules.map(({ frontend }) => frontend)), ...ignored]),
     gatewayHosts,
   };
 }
 
-function proxiesOf(rules: readonly HostRouting[]): readonly GslbProxy[] {
+/** A host with another Gateway must not move to one that may never have served it. */
+function preferCertain(frontends: readonly Frontend[]): readonly Frontend[] {
+  const certain = frontends.filter(({ isAssumed }) => isAssumed !== true);
+  return certain.length > 0 ? certain : frontends;
+}
+
+function proxiesOf(frontends: readonly Frontend[]): readonly GslbProxy[] {
   const found = new Map<string, GslbProxy>();
-  for (const { gateway, proxies = [] } of distinct(rules.map(({ frontend }) => frontend)))
+  for (const { gateway, proxies = [] } of frontends)
     for (const service of proxies.slice(0, proxiesMax - found.size))
       found.set(`${gateway} ${service}`, gateway === undefined ? { service } : { service, gateway });
   return [...found.values()];

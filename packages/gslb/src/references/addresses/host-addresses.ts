@@ -5,7 +5,7 @@ import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts"
 import type { Gslb } from "../../resources/gslb.ts";
 import { gatewaysMax } from "../../resources/status-limits.ts";
 import { groupBy } from "../../text/group-by.ts";
-import { addressesFrom, type ObjectAddresses } from "../kinds/reference-kind.ts";
+import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 import { lastAcceptedHosts, lastGatewayAddresses } from "../last-gateways.ts";
 import type { ResolvedReference } from "../resolve-reference.ts";
 import { keepAddresses, type AddressGrace } from "./address-grace.ts";
@@ -46,26 +46,30 @@ function lastOfEachHost({ status }: Gslb, { outcome }: ResolvedReference, proble
   return { ...unknown, hosts: new Map(servers.map(({ host = "" }) => [host, unknown])) };
 }
 
-/** Gives each host the addresses of its own Gateways in the status. `undefined` if all share one Gateway, or addresses are missing. */
+/** Gives each host the addresses of its own Gateways in the status. `undefined` if the last addresses of the Gslb are right for every host. */
 function addressesOfLastGateways(
   gslb: Gslb,
   { reads }: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome | undefined {
   const listed = gslb.status?.gateways?.slice(0, gatewaysMax) ?? [];
-  if (listed.length < 2 && listed[0]?.hosts === undefined) return undefined;
+  const isShared = listed.every(({ hosts }) => hosts === undefined);
+  if (isShared && (listed.length < 2 || listed.some(({ addresses }) => addresses === undefined)))
+    return undefined;
   const gateways = listed.map(({ name }) => ({
     hosts: new Set(lastAcceptedHosts(gslb, name, reads).map(canonicalName)),
     entries: lastGatewayAddresses(gslb, name),
   }));
-  if (gateways.some(({ entries }) => entries === undefined)) return undefined;
   const outcomes = new Map<string, ExposedOutcome>();
   const hosts = new Map<string, ExposedOutcome>();
   for (const { host = "" } of gslb.status?.servers ?? []) {
     const name = canonicalName(host);
     const accepts = gateways.map((gateway) => gateway.hosts.has(name));
-    const objectAddresses = (): ObjectAddresses =>
-      addressesFrom(gateways.flatMap(({ entries }, at) => (accepts[at] ? entries! : [])));
+    const objectAddresses = (): ObjectAddresses => {
+      const own = gateways.filter((_gateway, at) => accepts[at]);
+      const isUnknown = own.some(({ entries }) => entries === undefined);
+      return { entries: own.flatMap(({ entries = [] }) => entries), isUnknown, problems: [] };
+    };
     hosts.set(
       host,
       outcomes.getOrInsertComputed(accepts.join(), () =>

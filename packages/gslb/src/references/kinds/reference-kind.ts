@@ -33,6 +33,8 @@ export interface Frontend {
   readonly unready?: string | undefined;
   /** The keys of its Services, if they were found. */
   readonly proxies?: readonly string[];
+  /** Set if its Gateway cannot be read, and the Gslb's status does not say which hosts it accepts. */
+  readonly isAssumed?: boolean;
 }
 
 /** One way in which an object routes a host. A host can have several. */
@@ -48,8 +50,15 @@ export interface RoutedHosts {
   /** Why a part of the object serves nothing. */
   readonly problems: readonly ReferenceProblem[];
   readonly isCanary?: boolean;
-  /** The Gateways that the cache budget omits. */
-  readonly ignoredGateways?: readonly string[];
+  readonly ignoredGateways?: readonly IgnoredGateway[];
+}
+
+/** A Gateway that the cache budget omits. */
+export interface IgnoredGateway {
+  /** As in `Frontend.gateway`. */
+  readonly name: string;
+  /** False if the route's status or a ListenerSet shows which hosts it accepts now. */
+  readonly keepsHosts: boolean;
 }
 
 export type Routing = RoutedHosts | NotFound;

@@ -79,7 +79,10 @@ function* routeRouting(route: Route, hostnames: readonly string[], context: Rout
     [...served.map((each) => ({ ...each, backends })), ...unserved.map((host) => ({ host, backends: [] }))],
     [...attachmentProblems(route, attachments, unserved), ...problems, ...faultProblems(attachments)],
   );
-  return { ...routing, ignoredGateways: attachments.flatMap(({ name, ignored }) => (ignored ? name : [])) };
+  const ignoredGateways = attachments.flatMap(({ name, ignored, notFound, refusal }) =>
+    ignored ? { name, keepsHosts: notFound !== undefined && refusal === undefined } : [],
+  );
+  return { ...routing, ignoredGateways };
 }
 
 function isServing({ refusal, fault }: Attachment): boolean {

@@ -122,7 +122,9 @@ function* virtualServiceRouting(
     hosts.push({ host, backends: [] });
     yield;
   }
-  const ignoredGateways = bindings.flatMap((binding) => (binding.ignored ? binding.gateway : []));
+  const ignoredGateways = bindings.flatMap((binding) =>
+    binding.ignored ? { name: binding.gateway, keepsHosts: true } : [],
+  );
   return { ...routed(hosts, [...problems.values()]), ignoredGateways };
 }
 
