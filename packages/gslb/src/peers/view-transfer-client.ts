@@ -265,10 +265,14 @@ export class ViewTransfer {
   }
 
   /** Updates the view from another cluster's copy, which has the peer's own serials. */
-  async syncRelayed({ serial, ...source }: RelayedSource, signal: AbortSignal): Promise<TransferResult> {
+  async syncRelayed(
+    { serial, lacksZone, ...source }: RelayedSource,
+    signal: AbortSignal,
+  ): Promise<TransferResult> {
     const request = this.#requestFor(serial);
     if (request === undefined) return { change: undefined, isBehind: false };
     if (!this.#isDue(this.#relayedOversized ?? this.#oversized, serial)) return { failure: undefined };
+    if (lacksZone) return { failure: "the relay has no current copy of the zone" };
     const result = await this.#transferFrom({ ...source, ...request }, signal);
     this.#relayedOversized =
       "isTooLarge" in result ? { ...this.#attempted(this.#relayedOversized, serial), result } : undefined;
@@ -494,6 +498,8 @@ interface TransferSource extends Partial<ConnectionOptions> {
 /** Where a relay serves its copy of the view, and the serial that it reported. */
 export interface RelayedSource extends Pick<TransferSource, "origin" | "server"> {
   readonly serial: number;
+  /** Whether the relay has reported that it cannot transfer the zone. */
+  readonly lacksZone: boolean;
 }
 
 function transferred(

@@ -15,9 +15,8 @@ export const peakFactor = 2;
 /** Amounts are rounded down to this part of `cacheBytes`, so that they rarely change. */
 const stepShare = 1 / 16;
 /**
- * Gslbs without hosts may take this share of the room that served hosts leave in a namespace, and the rest of them are deferred.
- * If they took it all, the objects that they refer to would never be cached, and none of them would ever be served.
- * The same share keeps other namespaces from taking all the room for this one's new Gslbs.
+ * The share of a namespace's remaining room that `borrowed` and `newGslb` may each take. If borrowed objects took it all, the
+ * namespace could add no Gslb. If new Gslbs did, the objects that they refer to would never be cached.
  */
 const partialShare = 1 / 2;
 /** A larger Gateway has no priority, so that an inflated one displaces no older objects. */

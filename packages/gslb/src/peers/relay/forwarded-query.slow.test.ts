@@ -390,3 +390,17 @@ test("a host in the peer's recent changes does not wait for a poll of all hosts"
     await fleet.advance(20_000);
   }
 });
+
+test("a relay that reports that it has no zone is not asked to transfer it", async () => {
+  const fleet = await forwarded(three, ["za"]);
+  const { authority } = fleet.at("za").replica;
+  const intercept = authority.onSignedQuery!;
+  const transports = new Set<string>();
+  authority.onSignedQuery = (request) => {
+    transports.add(request.client.transport);
+    return intercept(request);
+  };
+  fleet.publish("us", ["192.0.2.20"]);
+  await fleet.advance(10_000);
+  assert.deepEqual([fleet.seen("eu", "us"), [...transports]], ["fresh 192.0.2.20", ["udp"]]);
+});

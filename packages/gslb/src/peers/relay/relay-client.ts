@@ -207,12 +207,12 @@ export class RelayClient {
     const { clock, deadlineMs, transfer, onViewChange } = this.#options;
     if (this.#validUntilMs(report, silence) <= clock.monotonicMs()) return;
     this.#reportContact(report, silence);
-    const { serial, server, relay } = report;
+    const { serial, server, relay, lacksZone = false } = report;
     const slot = silence.failed.has(relay.geoTag) ? "retry" : "first";
     if (silence.transfers.has(slot)) return;
     silence.transfers.add(slot);
     const result = await transfer
-      .syncRelayed({ origin: this.#origin, serial, server }, silence.tasks.signal)
+      .syncRelayed({ origin: this.#origin, serial, server, lacksZone }, silence.tasks.signal)
       .finally(() => silence.transfers.delete(slot));
     const isOverdue = clock.monotonicMs() - (silence.laggingSinceMs ?? Infinity) > deadlineMs;
     silence.failed.delete(relay.geoTag);

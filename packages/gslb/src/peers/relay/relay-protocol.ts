@@ -17,6 +17,8 @@ export interface RelayReport {
   readonly restartMs: number;
   /** Set if the relay forwards queries to the peer, which 0.2.0 does not. */
   readonly forwards?: true;
+  /** Set if the relay has no current zone to transfer. `age` then gets another name, so that 0.2.0 tries other relays. */
+  readonly lacksZone?: true;
 }
 
 export const relayLabelPrefix = "_via-";
@@ -51,16 +53,10 @@ export function withOrigin(transfer: ViewTransferContent, origin: string): ViewT
 /**
  * Encodes a report as the response to an SOA query. An older version looks the name up in the load-balanced zone, where
  * tenants can create TXT records but no SOA, so they cannot forge a report.
- *
- * @param hasZone whether the zone can be transferred. If not, `age` gets another name, so that 0.2.0 ignores the report and tries other relays.
  */
-export function reportSections(
-  origin: string,
-  report: RelayReport,
-  { hasZone = true }: { readonly hasZone?: boolean } = {},
-): Pick<Message, "answers" | "additional"> {
+export function reportSections(origin: string, report: RelayReport): Pick<Message, "answers" | "additional"> {
   const owner = { name: origin, class: 1, ttl: 0 };
-  const text = `"${hasZone ? "age" : "polled-age"}=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
+  const text = `"${report.lacksZone ? "polled-age" : "age"}=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
   return {
     answers: [{ ...owner, type: "SOA", data: soaData(report.serial) }],
     additional: [{ ...owner, type: "TXT", data: report.forwards ? `${text} "forwards=1"` : text }],
@@ -87,7 +83,11 @@ export function reportIn(verdict: Verdict, origin: string): RelayReport | undefi
     restartMs: valueOf("restart"),
   };
   if (Object.values(report).some(Number.isNaN)) return undefined;
-  return valueOf("forwards") === 1 ? { ...report, forwards: true } : report;
+  return {
+    ...report,
+    ...(valueOf("forwards") === 1 && { forwards: true }),
+    ...(Number.isNaN(valueOf("age")) && { lacksZone: true }),
+  };
 }
 
 function wholeNumber(text = ""): number {

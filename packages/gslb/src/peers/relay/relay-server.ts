@@ -69,8 +69,10 @@ export class RelayServer implements Disposable {
         // A zone that is in use but unchanged gets only these queries.
         const held = this.#zones.get(origin);
         if (held !== undefined) held.idleAtMs = Math.max(held.idleAtMs, options.clock.monotonicMs() + idleMs);
-        const hasZone = this.#sessionWithView(origin) !== undefined;
-        return report && reportSections(origin, { ...report, forwards: true }, { hasZone });
+        const lacksZone = this.#sessionWithView(origin) === undefined;
+        return (
+          report && reportSections(origin, { ...report, forwards: true, ...(lacksZone && { lacksZone }) })
+        );
       },
     });
   }
