@@ -7,6 +7,7 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { GeoSelector } from "../geo/geo-selector.ts";
 import { writeMmdb } from "../testdata/mmdb-writer.ts";
+import { readDnsConfig } from "./config/read-dns-config.ts";
 import { GeoWatcher } from "./geo-watcher.ts";
 
 test("new geo settings keep the last valid database if its file is damaged, and removing them drops it", async (context) => {
@@ -34,4 +35,22 @@ test("new geo settings keep the last valid database if its file is damaged, and 
     [selector.isLocated(client), selector.scopeOf(client), selector.scopeOf(client6)],
     [false, 0, 0],
   );
+});
+
+test("a geo choice without a geo section gets a warning, at start-up and from a check", async () => {
+  const warnings: string[] = [];
+  const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  await using watcher = new GeoWatcher(nodeRuntime({ dataFolder: tmpdir(), log }), { setGeo: () => {} });
+  const withChoice = (choice: string) => {
+    const text = `zones: [{ file: a.zone, choices: [{ name: a.test, ${choice} }] }]`;
+    const read = readDnsConfig(text, { file: "dns.yaml", folder: tmpdir() });
+    assert.ok(read.problems === undefined);
+    return { geo: undefined, zones: read.config.zones };
+  };
+  await watcher.configure(withChoice("by: rotate, data: [192.0.2.1]"));
+  assert.equal(warnings.length, 0);
+  const settings = withChoice("by: geo, groups: [{ tag: eu, data: [192.0.2.1] }]");
+  await watcher.configure(settings);
+  assert.deepEqual(await watcher.check(settings), []);
+  assert.equal(warnings.filter((text) => text.includes("set geo.database or geo.map")).length, 2);
 });

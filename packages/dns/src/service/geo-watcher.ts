@@ -6,6 +6,7 @@ import {
   geoMapTags,
   GeoSource,
   readGeoSettings,
+  type AnswerPolicy,
   type Authority,
   type GeoProblem,
   type GeoSettings,
@@ -57,7 +58,7 @@ export class GeoWatcher implements AsyncDisposable {
     this.#settings = settings;
     if (settings === undefined) {
       if (lastGood !== undefined) this.#authority.setGeo(await compileGeo({ fields: [] }));
-      return;
+      return this.#warnOfMissingSource(zones);
     }
     const options = optionsOf(settings);
     const { log } = this.#runtime;
@@ -82,7 +83,10 @@ export class GeoWatcher implements AsyncDisposable {
 
   /** Validates the geo files without applying them. */
   async check({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<readonly GeoProblem[]> {
-    if (settings === undefined) return [];
+    if (settings === undefined) {
+      this.#warnOfMissingSource(zones);
+      return [];
+    }
     const source = new GeoSource(this.#runtime, {
       ...optionsOf(settings),
       onState: () => {},
@@ -99,14 +103,19 @@ export class GeoWatcher implements AsyncDisposable {
     this.#source = undefined;
   }
 
+  #warnOfMissingSource(zones: DnsSettings["zones"]): void {
+    if (geoPolicies(zones).length > 0)
+      this.#runtime.log.warn(
+        '"by: geo" has no effect, because no client can be located; set geo.database or geo.map',
+      );
+  }
+
   /** An empty map, or a tag that no group has, is probably a mistake: the clients get the addresses of every group. */
   #warnOfMistakes({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
     if (map !== undefined && isEmptyGeoMap(map)) this.#runtime.log.warn("the geo map has no entries");
     for (const { line, message } of map?.warnings ?? [])
       this.#runtime.log.warn("the geo map has an invalid code", { line, problem: message });
-    const policies = zones
-      .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
-      .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));
+    const policies = geoPolicies(zones);
     // Without groups, tags are compared with those of the records' own addresses.
     if (map === undefined || policies.length === 0 || policies.some(({ groups }) => groups === undefined))
       return;
@@ -114,6 +123,12 @@ export class GeoWatcher implements AsyncDisposable {
     const tags = geoMapTags(map).filter((tag) => parseChoice(tag, known) === undefined);
     if (tags.length > 0) this.#runtime.log.warn("the geo map has tags that match no group", { tags, known });
   }
+}
+
+function geoPolicies(zones: DnsSettings["zones"]): readonly Extract<AnswerPolicy, { kind: "geo" }>[] {
+  return zones
+    .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
+    .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));
 }
 
 function optionsOf(settings: GeoSettings): Omit<GeoSourceOptions, "onState" | "onProblems"> {
