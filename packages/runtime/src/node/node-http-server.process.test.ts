@@ -306,12 +306,15 @@ describe("the plain HTTP server", () => {
 
   it("stops discarding a body that arrives in tiny chunks", async () => {
     await using server = await serve(whoAmI);
-    const socket = connect(server.local.port, server.local.address).on("error", () => {});
-    socket.write(
-      `POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n${"1\r\nx\r\n".repeat(3_000)}0\r\n\r\n`,
-    );
-    socket.end().resume();
-    await new Promise((resolve) => socket.once("close", resolve));
+    const socket = send(server, "POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n");
+    const closed = closeOf(socket.setNoDelay().resume());
+    // Node may merge the chunks of one read, so each is sent in its own iteration of the event loop.
+    for (let count = 0; count < 3_000; count++) {
+      socket.write("1\r\nx\r\n");
+      await new Promise(setImmediate);
+    }
+    socket.end("0\r\n\r\n");
+    await closed;
     assert.equal(socket.bytesRead, 0);
   });
 
@@ -402,10 +405,15 @@ describe("the plain HTTP server", () => {
   });
 
   it("checks the memory while it drops pipelined requests", async (context) => {
-    const hasMemory = context.mock.fn(() => true);
-    await using server = await serve(whoAmI, undefined, { hasMemory, streamsMax: 1 });
-    await closeOf(send(server, "GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(400)).resume());
-    assert.equal(hasMemory.mock.callCount(), 2);
+    // Whether Node parses further requests after the first dropped one depends on its version.
+    const checksFor = async (requestsPerConnection: number): Promise<number> => {
+      const hasMemory = context.mock.fn(() => true);
+      await using server = await serve(whoAmI, undefined, { hasMemory, streamsMax: 1 });
+      const requests = "GET / HTTP/1.1\r\nhost: x\r\n\r\n".repeat(requestsPerConnection);
+      for (let count = 0; count < 400; count++) await closeOf(send(server, requests).end().resume());
+      return hasMemory.mock.callCount();
+    };
+    assert.equal((await checksFor(2)) - (await checksFor(1)), 2);
   });
 
   it("closes a connection that pipelines too many requests", async () => {

@@ -167,7 +167,7 @@ class NodeHttpServer {
     }
     if (this.#isFlood(request, peer)) {
       request.socket.destroy();
-      // Node parses the rest of what it has read, which can be thousands of requests.
+      // Node may parse the rest of what it has read, which can be thousands of requests.
       this.#connections.checkMemory(exchangeBytes);
       return;
     }
