@@ -18,6 +18,8 @@ interface Api {
 const addresses = { left: "192.0.2.1", right: "192.0.2.2" };
 const names = Object.keys(addresses);
 const [left, right] = Object.values(addresses).map((ip) => `data ${ip}`);
+/** Makes an object too large for the caches. Dense JSON costs more than its size. */
+const padding = ",".repeat(100_000);
 
 const apis: readonly Api[] = [
   {
@@ -62,9 +64,8 @@ async function open(t: TestContext, api: Api, { labels = names, annotations = {}
   await fixture.settle();
   return {
     fixture,
-    /** Makes objects too large for the caches. Dense JSON costs more than its size. */
     ignore: async (objects: readonly string[]) => {
-      const metadata = { annotations: { padding: ",".repeat(100_000) } };
+      const metadata = { annotations: { padding } };
       for (const name of objects)
         await fixture.patch(name === "app" ? api.route : api.gateway, name, { metadata });
       await fixture.settle(15_000);
@@ -152,13 +153,53 @@ for (const api of apis) {
     assert.deepEqual(await answers(), [left, left]);
   });
 
-  test(`${kind}: hosts return to an ignored Gateway when the route is recreated`, async (t) => {
+  test(`${kind}: a recreated route is served only by its readable Gateways`, async (t) => {
     const { fixture, ignore, answers } = await open(t, api);
     await ignore(["left"]);
     await fixture.remove(api.route, "app");
     assert.deepEqual(await answers(), ["nodata", "nodata"]);
     await fixture.create(api.route, "app", { spec: api.routeSpec(names) });
+    assert.deepEqual(await answers(), ["nodata", right]);
+  });
+
+  test(`${kind}: a route that is recreated too large does not get the addresses of the deleted one`, async (t) => {
+    const { fixture, answers } = await open(t, api);
+    await fixture.remove(api.route, "app");
+    assert.deepEqual(await answers(), ["nodata", "nodata"]);
+    await fixture.remove(api.gateway, "left");
+    await fixture.create(api.route, "app", { spec: api.routeSpec(["right"]), annotations: { padding } });
+    await fixture.settle(15_000);
+    assert.deepEqual(await answers(), ["nodata", "nodata"]);
+  });
+
+  test(`${kind}: the last host does not get a removed host's address while its own is unknown`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(["left"]);
+    const { gateways } = (await fixture.find<Gslb>(gslbType, "app"))!.status!;
+    await fixture.patchStatus(gslbType, "app", {
+      gateways: gateways!.map(({ name, hosts }) => ({ name, hosts })),
+    });
+    await fixture.restart();
+    await fixture.settle(15_000);
+    await fixture.patch(api.route, "app", { spec: api.routeSpec(["left"]) });
+    assert.deepEqual(await answers(), [left, "nxdomain"]);
+    await fixture.restart();
+    await fixture.settle(15_000);
+    assert.deepEqual(await answers(), [left, "nxdomain"]);
+  });
+
+  test(`${kind}: if the status lists no Gateways, hosts of two ignored ones keep their own addresses`, async (t) => {
+    const { fixture, ignore, answers } = await open(t, api);
+    await ignore(names);
+    await fixture.patchStatus(gslbType, "app", { gateways: null });
+    await fixture.restart();
+    await fixture.settle(15_000);
     assert.deepEqual(await answers(), [left, right]);
+    await fixture.patch(api.gateway, "right", { metadata: { annotations: null } });
+    await fixture.settle(15_000);
+    assert.deepEqual(await answers(), [left, right]);
+    await fixture.setReady("right", false);
+    assert.deepEqual(await answers(), [left, "nodata"]);
   });
 
   test(`${kind}: if the status lists no Gateways, an ignored one does not get the hosts of another`, async (t) => {
@@ -172,16 +213,18 @@ for (const api of apis) {
     assert.deepEqual(await answers(), [left, "nodata"]);
   });
 
-  test(`${kind}: an ignored Gateway does not inherit the address of the Gslb's previous Ingress`, async (t) => {
-    const { fixture, ignore, answers } = await open(t, api, { labels: ["left"] });
-    await ignore(["left"]);
-    await fixture.ingress("app", { [hostOf("left")]: "up" });
-    await fixture.patchStatus(ingressType, "app", { loadBalancer: { ingress: [{ ip: addresses.right }] } });
-    await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(ingressType, "app") } });
-    assert.deepEqual(await answers(["left"]), [right]);
-    await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(api.route, "app") } });
-    assert.deepEqual(await answers(["left"]), ["nodata"]);
-  });
+  // Only the first address belongs to a proxy's Service.
+  for (const ip of [addresses.right, "192.0.2.9"])
+    test(`${kind}: an ignored Gateway does not inherit ${ip} from the Gslb's previous Ingress`, async (t) => {
+      const { fixture, ignore, answers } = await open(t, api, { labels: ["left"] });
+      await ignore(["left"]);
+      await fixture.ingress("app", { [hostOf("left")]: "up" });
+      await fixture.patchStatus(ingressType, "app", { loadBalancer: { ingress: [{ ip }] } });
+      await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(ingressType, "app") } });
+      assert.deepEqual(await answers(["left"]), [`data ${ip}`]);
+      await fixture.patch(gslbType, "app", { spec: { resourceRef: refTo(api.route, "app") } });
+      assert.deepEqual(await answers(["left"]), ["nodata"]);
+    });
 
   test(`${kind}: hosts of an ignored route keep their own addresses if the status lacks those of a Gateway`, async (t) => {
     const { fixture, ignore, answers } = await open(t, api);
@@ -265,7 +308,7 @@ test("a large route that another namespace refers to leaves room for new Gslbs",
     { namespace: "tenant" },
   );
   await fixture.settle();
-  await fixture.patch(api.route, "large", { metadata: { annotations: { padding: ",".repeat(100_000) } } });
+  await fixture.patch(api.route, "large", { metadata: { annotations: { padding } } });
   await fixture.ingress("new", { [hostOf("new")]: "up" });
   await fixture.gslb("new", refTo(ingressType, "new"));
   await fixture.settle(30_000);

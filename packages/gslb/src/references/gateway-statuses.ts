@@ -16,7 +16,10 @@ export function gatewayStatuses(
   { outcome, reads, objectAddresses }: ResolvedReference,
   { listsAddresses }: { readonly listsAddresses: boolean },
 ): readonly GslbGateway[] | undefined {
-  if (outcome.kind !== "resolved") return gslb.status?.gateways?.slice(0, gatewaysMax);
+  if (outcome.kind !== "resolved")
+    return outcome.kind === "failed" && outcome.gone
+      ? undefined
+      : gslb.status?.gateways?.slice(0, gatewaysMax);
   const { gatewayHosts, servers } = outcome;
   if (gatewayHosts === undefined || gatewayHosts.size > gatewaysMax) return undefined;
   const current = new Set(servers.map(({ host }) => canonicalName(host)));

@@ -3,7 +3,7 @@
 import type { LoadBalancerIngress } from "@meridian/kube";
 import { familyOf } from "../names/address-family.ts";
 import type { Gslb, GslbGateway } from "../resources/gslb.ts";
-import { addressesMax, gatewaysMax } from "../resources/status-limits.ts";
+import { addressesMax, gatewaysMax, proxiesMax } from "../resources/status-limits.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 function lastGateway({ status }: Gslb, name: string): GslbGateway | undefined {
@@ -15,15 +15,17 @@ export function lastAcceptedHosts(gslb: Gslb, name: string, { cost }: RecordedRe
   const { servers = [], gateways } = gslb.status ?? {};
   const last = lastGateway(gslb, name);
   cost.spend(8 * (last?.hosts ?? servers).length, "combinations of hosts and Gateways");
-  if (gateways === undefined) return assumedHosts(gslb);
+  if (gateways === undefined) return assumedHosts(gslb, name);
   if (last === undefined) return [];
   return last.hosts ?? servers.flatMap(({ host }) => host || []);
 }
 
-/** The hosts that had backends, unless the status is from a reference without Gateways, such as an Ingress. */
-function assumedHosts({ status }: Gslb): readonly string[] {
-  const { servers = [], serviceHealth = {}, proxies = [] } = status ?? {};
-  if (proxies.length > 0 && proxies[0]!.gateway === undefined) return [];
+/** The hosts that had backends, unless the status may describe an earlier reference, such as an Ingress. */
+function assumedHosts({ metadata, status }: Gslb, name: string): readonly string[] {
+  const { servers = [], serviceHealth = {}, proxies = [], observedGeneration } = status ?? {};
+  const isSpecEdited = observedGeneration !== undefined && observedGeneration !== metadata.generation;
+  const wasInUse = proxies.slice(0, proxiesMax).some(({ gateway }) => gateway === name);
+  if (isSpecEdited && !wasInUse) return [];
   return servers.flatMap(({ host, services = [] }) =>
     host && (services.length > 0 || serviceHealth[host] === "Healthy") ? host : [],
   );

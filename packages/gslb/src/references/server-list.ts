@@ -24,7 +24,7 @@ export interface ServerList {
   readonly problems: readonly ReferenceProblem[];
   readonly notes: readonly string[];
   readonly proxies: readonly GslbProxy[];
-  /** The hosts that each Gateway accepts, unless it or the host's listener has failed. */
+  /** The hosts that each Gateway accepts, unless it or the host's listener has failed. Empty if any are only assumed. */
   readonly gatewayHosts: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -60,6 +60,7 @@ export function* serverList(
   };
   const servers: Server[] = [];
   const gatewayHosts = new Map<string, string[]>();
+  let hasAssumedGateway = false;
   for (const own of hosts.values()) {
     const backends = new Set<Backend>();
     for (const list of new Set(own.map((rule) => rule.backends))) {
@@ -67,6 +68,7 @@ export function* serverList(
       for (const backend of list) backends.add(backend);
     }
     const frontends = preferCertain(distinct(own.map(({ frontend }) => frontend)));
+    hasAssumedGateway ||= frontends.some(({ isAssumed }) => isAssumed === true);
     const state = stateOf(frontends);
     cost.spend(8 * valueCost(state.gateways), "combinations of hosts and Gateways");
     const host = hostOf(own[0]!);
@@ -91,7 +93,7 @@ export function* serverList(
     problems: [...invalid, ...services.problems],
     notes: services.notes,
     proxies: proxiesOf([...distinct(rules.map(({ frontend }) => frontend)), ...ignored]),
-    gatewayHosts,
+    gatewayHosts: hasAssumedGateway ? new Map() : gatewayHosts,
   };
 }
 

@@ -59,7 +59,7 @@ export function withGarbageCollections(clock: Clock, tuning: HeapTuning): Clock 
   };
 }
 
-/** Some flags are fixed at startup, so this replaces the process with one that has them. Windows has no `execve`. */
+/** Some flags are fixed at startup, so this replaces the process with one that has them. */
 export function restartWithStartupFlags(): void {
   const { execPath, execArgv, argv, env } = process;
   const flags = startupFlags({

@@ -43,18 +43,18 @@ export function readOtelEnvironment(
       ignored.push({ variable, reason: `invalid value: must be ${choices.join(" or ")}` });
     return found;
   };
-  const number = (variable: string, max = Infinity): number | undefined => {
+  const number = (variable: string, { min = 0, max = Infinity } = {}): number | undefined => {
     if (read(variable) === "") return undefined;
     const value = Number(read(variable));
-    if (value >= 0 && value <= max) return value;
-    const range = max === Infinity ? "of at least 0" : `from 0 to ${max}`;
+    if (value >= min && value <= max) return value;
+    const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
     ignored.push({ variable, reason: `must be a number ${range}` });
     return undefined;
   };
   // No trace has a remote parent, so every sampler amounts to a ratio.
   const samplerRatio = (): number => {
     const sampler = choice("OTEL_TRACES_SAMPLER", samplers);
-    if (sampler?.endsWith("traceidratio")) return number("OTEL_TRACES_SAMPLER_ARG", 1) ?? 1;
+    if (sampler?.endsWith("traceidratio")) return number("OTEL_TRACES_SAMPLER_ARG", { max: 1 }) ?? 1;
     return sampler?.endsWith("always_off") ? 0 : 1;
   };
 
@@ -80,8 +80,8 @@ export function readOtelEnvironment(
     batching: {
       scheduledDelayMillis: number("OTEL_BSP_SCHEDULE_DELAY") ?? 5_000,
       exportTimeoutMillis: number("OTEL_BSP_EXPORT_TIMEOUT") ?? 30_000,
-      maxQueueSize: number("OTEL_BSP_MAX_QUEUE_SIZE") ?? 2_048,
-      maxExportBatchSize: number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE") ?? 512,
+      maxQueueSize: number("OTEL_BSP_MAX_QUEUE_SIZE", { min: 1 }) ?? 2_048,
+      maxExportBatchSize: number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", { min: 1 }) ?? 512,
     },
     spanLimits: {
       attributeCountLimit:

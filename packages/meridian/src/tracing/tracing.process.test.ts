@@ -81,6 +81,7 @@ const cases: readonly (readonly [
   [{ OTEL_TRACES_SAMPLER: "parentbased_always_off" }, []],
   [{ OTEL_TRACES_SAMPLER: "traceidratio", OTEL_TRACES_SAMPLER_ARG: "2" }, [json], /_ARG.*from 0 to 1/],
   [{ OTEL_BSP_MAX_EXPORT_BATCH_SIZE: "1" }, [json, json]],
+  [{ OTEL_BSP_MAX_EXPORT_BATCH_SIZE: "0" }, [json], /BATCH_SIZE.*at least 1/],
   [{ OTEL_BSP_MAX_QUEUE_SIZE: "many" }, [json], /OTEL_BSP_MAX_QUEUE_SIZE.*must be a number/],
   [{ OTEL_RESOURCE_ATTRIBUTES: "s3cret" }, [json], /OTEL_RESOURCE_ATTRIBUTES.*must be key=value/],
   [{ OTEL_EXPORTER_OTLP_CERTIFICATE: "missing.pem" }, [json], /Failed to read root certificate/],

@@ -80,6 +80,17 @@ function addressesOfLastGateways(
   return { source: objectSource, hosts };
 }
 
+/** Whether a Gslb's hosts may have had different Gateways when its status was written. */
+function mayHaveDiffered(
+  { status }: Gslb,
+  { gateways = [] }: Server,
+  { objectAddresses }: ResolvedReference,
+): boolean {
+  if (status?.gateways !== undefined)
+    return status.gateways.slice(0, gatewaysMax).some(({ hosts }) => hosts !== undefined);
+  return gateways.length > 1 || objectAddresses().isMixed === true;
+}
+
 function addressesByGateway(
   gslb: Gslb,
   resolved: ResolvedReference,
@@ -113,7 +124,12 @@ function addressesByGateway(
   const groups = groupBy(outcome.servers, ({ gateways, outage, unready }) =>
     JSON.stringify([isConfigured || gateways, outage, unready]),
   );
-  if (groups.length <= 1) return addressesOf(outcome.servers[0]);
+  if (groups.length <= 1) {
+    const shared = addressesOf(outcome.servers[0]);
+    // Unknown addresses are replaced by the last ones of the whole Gslb, which may be those of another host.
+    const isKnown = isConfigured || shared.targets !== undefined || groups.length === 0;
+    if (isKnown || !mayHaveDiffered(gslb, outcome.servers[0]!, resolved)) return shared;
+  }
 
   const hosts = new Map<string, ExposedOutcome>();
   for (const group of groups) {
