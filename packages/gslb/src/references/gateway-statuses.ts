@@ -16,10 +16,11 @@ export function gatewayStatuses(
   { outcome, reads, objectAddresses }: ResolvedReference,
   { listsAddresses }: { readonly listsAddresses: boolean },
 ): readonly GslbGateway[] | undefined {
-  if (outcome.kind !== "resolved")
-    return outcome.kind === "failed" && outcome.gone
-      ? undefined
-      : gslb.status?.gateways?.slice(0, gatewaysMax);
+  if (outcome.kind !== "resolved") {
+    const last = gslb.status?.gateways?.slice(0, gatewaysMax);
+    // A deleted route's Gateways may change unseen. With an empty list, none is assumed to accept the hosts when it returns.
+    return last !== undefined && outcome.kind === "failed" && outcome.gone ? [] : last;
+  }
   const { gatewayHosts, servers } = outcome;
   if (gatewayHosts === undefined || gatewayHosts.size > gatewaysMax) return undefined;
   const current = new Set(servers.map(({ host }) => canonicalName(host)));
