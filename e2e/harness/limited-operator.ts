@@ -83,7 +83,10 @@ async function startOperator(
       };
       await eventually(`${name} is answered`, check, { withinMs: 60_000 });
     },
-    metrics: async () => (await fetch(`http://${loopback}:${metricsPort}/metrics`)).text(),
+    async metrics() {
+      assert.ok(container.running, container.log());
+      return (await fetch(`http://${loopback}:${metricsPort}/metrics`)).text();
+    },
     [Symbol.asyncDispose]: () => container[Symbol.asyncDispose](),
   };
 }

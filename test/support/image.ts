@@ -105,8 +105,11 @@ async function buildah(...args: string[]): Promise<string> {
 /** Copies a program and its shared libraries into a root filesystem. */
 async function copyProgram(program: string, rootfs: string): Promise<void> {
   await cp(program, path.join(rootfs, "bin", path.basename(program)), { dereference: true });
-  for (const library of (await output("ldd", [program])).match(/\/\S+/g) ?? [])
-    await cp(library, path.join(rootfs, library), { dereference: true });
+  for (const library of (await output("ldd", [program])).match(/\/\S+/g) ?? []) {
+    // The image has no ld.so.cache, so its loader searches only the default directories.
+    const target = library.startsWith("/lib") ? library : path.join("/lib", path.basename(library));
+    await cp(library, path.join(rootfs, target), { dereference: true });
+  }
 }
 
 async function commitBase(
