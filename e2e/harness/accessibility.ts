@@ -23,10 +23,13 @@ const rules = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-pra
 /** axe's violations and inconclusive results. */
 export async function findings(page: Page): Promise<string[]> {
   await page.evaluate(axe);
+  // axe cannot decide the contrast of a dialog's text if its lines cover different parts of the page, which is inert anyway.
+  await page.evaluate('document.body.style.visibility = document.querySelector(":modal") ? "hidden" : ""');
   const found = await page.evaluate<{
     readonly violations: readonly Finding[];
     readonly incomplete: readonly Finding[];
   }>(`axe.run(document, { runOnly: ${JSON.stringify(rules)} })`);
+  await page.evaluate('document.body.style.visibility = ""');
   return [...found.violations, ...found.incomplete].flatMap(({ id, nodes }) =>
     nodes
       .filter(({ any }) => !any.every(({ data }) => needsManualReview.includes(data?.messageKey ?? "")))
