@@ -86,13 +86,14 @@ export class MemoryDisk implements Disk {
   }
 }
 
-/** An accepted connection that holds the server's output buffers, uncopied, until they are read. */
+/** An accepted connection that holds the server's output buffers, uncopied, until it is flushed. */
 export class BufferedConnection implements StreamConnection {
   readonly local: Endpoint = { address: "192.0.2.53", port: 53 };
   readonly remote: Endpoint;
   congested = false;
   paused = false;
   ended: "open" | "ended" | "destroyed" = "open";
+  readonly #queued: Uint8Array[] = [];
   readonly #sent: Uint8Array[] = [];
 
   constructor(remote: Endpoint) {
@@ -105,8 +106,13 @@ export class BufferedConnection implements StreamConnection {
 
   send(octets: Uint8Array): boolean {
     assert.notEqual(this.ended, "destroyed", "a write to a destroyed connection");
-    this.#sent.push(octets);
+    this.#queued.push(octets);
     return false;
+  }
+
+  /** Call it before reporting a drain or a close, after which the server may free its buffers. */
+  flush(): void {
+    this.#sent.push(Buffer.concat(this.#queued.splice(0)));
   }
 
   pause(): void {

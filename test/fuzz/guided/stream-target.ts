@@ -61,11 +61,13 @@ function converse(
     piece.fill(0xee);
     for (let drains = 0; connection.congested && drains < 1_000 && connection.ended === "open"; drains++) {
       connection.congested = false;
+      connection.flush();
       sink.onDrain();
     }
   }
   if (connection.ended === "open") sink.onEnd();
   assert.notEqual(connection.ended, "open", "the server keeps a connection that the client closed");
+  connection.flush();
   sink.onClose();
   return { frames: framesOf(connection.sent), ended: connection.ended };
 }
