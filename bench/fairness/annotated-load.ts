@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { types } from "../../test/simulation/fleet/application.ts";
 import { ownTag, peerTag } from "../footprint/image-cluster.ts";
+import { targetOf } from "../gslb/fleet-addresses.ts";
 import {
   indexes,
   largeGslb,
@@ -62,8 +63,10 @@ export function annotatedGslb(hosts: number): TenantLoad {
       const body = { metadata, spec: { strategy: { splitBrainThresholdSeconds: 2 } } };
       return client.patch(types.gslb, sharedPlace, { type: "merge", body });
     }),
-    // No answer changes, so this step lasts only for `afterMs`.
-    step("deleted with a grace period", "192.0.2.16", (client) => client.delete(types.gslb, sharedPlace)),
+    // The cluster withdraws its address, because the peer still has the Gslb.
+    step("deleted with a grace period", targetOf(peerTag), (client) =>
+      client.delete(types.gslb, sharedPlace),
+    ),
   ];
   return { name: `${large.name} and annotations`, steps, followsPeers: true };
 }
