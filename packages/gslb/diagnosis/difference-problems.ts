@@ -6,6 +6,7 @@ import {
   type PeerDifference,
 } from "../src/decide/difference.ts";
 import { isSameTag } from "../src/names/geo-tag.ts";
+import type { PeerLinkState } from "../src/state/cluster-state.ts";
 import { groupBy } from "../src/text/group-by.ts";
 import { overBudgetHint } from "../src/text/over-budget.ts";
 import { counted } from "../src/text/phrases.ts";
@@ -79,21 +80,34 @@ export function differenceProblems(
  */
 export function withCauseOfAbsence(problem: Problem, clusters: readonly ClusterFacts[]): Problem {
   const { cause, geoTag } = problem.difference ?? {};
-  if (problem.severity !== "error" || (cause !== "NXDomain" && cause !== "GslbMissing")) return problem;
+  if (cause !== "NXDomain" && cause !== "GslbMissing") return problem;
   const cluster = clusters.find(({ name, state }) => name === geoTag && state === "reachable");
-  return cluster === undefined ? problem : { ...problem, remedy: absenceRemedy(problem, cluster) };
+  if (cluster === undefined) return problem;
+  const oversized = linksOf(cluster, problem).find(({ oversized }) => oversized === true);
+  // No transfer will end this difference, however recent it is.
+  if (oversized !== undefined) {
+    const remedy = `Resolve the PeerTooLarge problem of ${cluster.name}, which cannot discover the hosts of ${oversized.geoTag}, or create the Gslb there.`;
+    return { ...problem, severity: "error", remedy };
+  }
+  return problem.severity === "error" ? { ...problem, remedy: absenceRemedy(problem, cluster) } : problem;
 }
 
-function absenceRemedy({ hosts = [], difference, remedy }: Problem, cluster: ClusterFacts): string {
+/** A cluster's links to the others that a difference involves. */
+function linksOf({ published }: ClusterFacts, { difference }: Problem): readonly PeerLinkState[] {
+  return (published?.zones ?? [])
+    .flatMap(({ peers }) => peers)
+    .filter(({ geoTag }) => difference!.clusters.includes(geoTag));
+}
+
+function absenceRemedy(problem: Problem, cluster: ClusterFacts): string {
+  const { hosts = [], remedy } = problem;
   const { name, published } = cluster;
   const [ignored] = hosts.flatMap((host) => cluster.ignoredGslbOf(host) ?? []);
   if (ignored !== undefined)
     return `Resolve the OverBudget problem of ${name}, which has Gslb ${ignored} but ignores it.`;
   if (overBudgetHint(published?.overBudget) !== undefined)
     return `Resolve the OverBudget problem of ${name} first, because it can cause this. ${remedy}`;
-  const links = (published?.zones ?? [])
-    .flatMap(({ peers }) => peers)
-    .filter(({ geoTag }) => difference!.clusters.includes(geoTag));
+  const links = linksOf(cluster, problem);
   return links.length > 0 && links.every(({ authentication }) => authentication === "authenticated")
     ? `The clusters share the peer key, so ${name} answers once it has transferred its peers' hosts. If this lasts, check its log for failed zone transfers, or create the Gslb there.`
     : remedy;

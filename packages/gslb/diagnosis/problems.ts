@@ -89,7 +89,20 @@ interface HostCheck extends Omit<Problem, "message"> {
   readonly affects: (row: HostRow) => boolean;
 }
 
+/** A cluster keeps a peer's host for a while if it cannot transfer the peer's zone. */
+function isDeletedEverywhere({ state, roles }: HostRow): boolean {
+  return state === "down" && Object.values(roles).every((role) => role === "absent");
+}
+
 const hostChecks: readonly HostCheck[] = [
+  {
+    affects: (row) => !row.noRecords && isDeletedEverywhere(row),
+    text: "no cluster has a Gslb",
+    severity: "warning",
+    reason: "NoHealthyCluster",
+    remedy:
+      "Create the Gslb again if it was deleted by mistake. Otherwise the host is removed within about 5 minutes, once all peers are reachable.",
+  },
   {
     affects: ({ state, noRecords }) => state === "down" && noRecords === true,
     text: "no cluster has records",
@@ -98,7 +111,8 @@ const hostChecks: readonly HostCheck[] = [
     remedy: "Correct the problem that the Gslb's conditions report.",
   },
   {
-    affects: ({ state, noRecords, belowMinReady }) => state === "down" && !noRecords && !belowMinReady,
+    affects: (row) =>
+      row.state === "down" && !row.noRecords && !row.belowMinReady && !isDeletedEverywhere(row),
     text: "no cluster is healthy",
     severity: "error",
     reason: "NoHealthyCluster",

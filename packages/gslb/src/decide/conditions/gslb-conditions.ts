@@ -305,7 +305,7 @@ function peersHaveGslb({ snapshot, hosts }: ConditionFacts): ConditionOutcome | 
   if (missingGslbGraceEnd(hosts, snapshot) !== undefined) return undefined;
   const parts = [...missing.keys()]
     .sort()
-    .map((tag) => `${tag} has no Gslb for ${missing.get(tag)!.join(", ")}`);
+    .map((tag) => `${tag} has no Gslb for ${truncatedList(missing.get(tag)!)}`);
   const message = `${joinMessages(parts)}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic; if it exists, meridian status there shows why it is not served`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }
