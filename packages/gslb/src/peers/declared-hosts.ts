@@ -76,6 +76,11 @@ export class DeclaredHosts {
     return this.#polled.has(host);
   }
 
+  /** Whether a host's declaration has yet to be polled for the first time. */
+  awaitsFirstPoll(host: string): boolean {
+    return this.#isPolling && !this.#polled.has(host) && !this.#missingSince.has(host);
+  }
+
   /** Queries a host's declaration in the background if transfers fail. Call it after the peer has answered for its targets. */
   poll(host: string): void {
     if (!this.#isPolling) return;

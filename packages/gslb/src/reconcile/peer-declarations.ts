@@ -68,6 +68,18 @@ export class PeerDeclarations {
     return this.#options.peers.sessions(zone).some(({ declaredHosts }) => declaredHosts.has(host));
   }
 
+  /** Whether a reachable peer that has never been transferred is about to be polled for a host's declaration. */
+  mayDeclare(zone: string, host: string): boolean {
+    return this.#options.peers
+      .sessions(zone)
+      .some(
+        (session) =>
+          !session.areDeclaredHostsKnown &&
+          session.declaredHosts.awaitsFirstPoll(host) &&
+          session.contact.isUp,
+      );
+  }
+
   /**
    * Looks up a host's policy at the first peer, by geo tag, that publishes one. Every cluster then picks the same. The
    * safeguards are those of the first peer that has any, because older versions publish none.

@@ -4,7 +4,7 @@ import { deepEqual } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { PeerOnlyAdmission } from "../budget/peer-only-admission.ts";
 import type { DecisionRecord } from "../decide/decision-record.ts";
-import { withSharedParts } from "../decide/host-records.ts";
+import { haveTargets, withSharedParts } from "../decide/host-records.ts";
 import { planPeerOnlyHost, type PeerOnlyHostSnapshot } from "../decide/peer-only-host.ts";
 import { SharedValues } from "../decide/shared-values.ts";
 import type { TrafficState } from "../decide/traffic/traffic-state.ts";
@@ -136,14 +136,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   /** Loads the hosts that an earlier run stored. Call it after the local Gslbs have been registered. */
   load(): void {
-    const shards = this.#shards.stored();
-    const admitted = this.#admitStored(shards);
-    for (const { key: storedKey, zone = "", hosts } of shards) {
-      for (const [host, stored] of hosts)
-        if (admitted.get(zone)?.has(host) === true && !this.#hosts.has(host))
-          this.#adopt(host, { zone, storedKey, ...stored });
-      this.controller.enqueue(storedKey);
-    }
+    this.#adoptStored(this.#shards.stored());
     this.#sync.resume();
   }
 
@@ -217,7 +210,10 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#leaving.delete(name);
     this.#handingOver.delete(name);
     const zone = zoneOf(name, this.#options.zones());
-    if (zone === undefined || !this.#declarations.declares(zone, name)) return this.#withdraw(name);
+    if (zone === undefined) return this.#withdraw(name);
+    // A withdrawn host is not polled, so it would not return while transfers fail.
+    const isKept = this.#declarations.declares(zone, name) || this.#declarations.mayDeclare(zone, name);
+    if (!isKept) return this.#withdraw(name);
     this.#options.hostStates?.release(name);
     const policy = this.#declarations.policies(zone)(name);
     this.#adopt(name, { zone: canonicalName(zone), policy });
@@ -256,7 +252,9 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** Called for every DNSEndpoint event. Enqueues a peer-only DNSEndpoint that differs from the plan. */
   touchEndpoint(key: string): void {
     if (!this.#shards.mayBeShard(key)) return;
-    this.#options.admission?.setStored(key, this.#shards.storedHostsOf(key));
+    const stored = this.#shards.storedHostsOf(key);
+    this.#options.admission?.setStored(key, stored);
+    if (stored.some((host) => !this.#hosts.has(host))) this.#adoptUnconfirmed(key);
     if (!this.#shards.isUpToDate(key)) this.controller.enqueue(key);
   }
 
@@ -281,6 +279,34 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   /** See `PeerOnlyShards.read`. */
   read(key: string): IndexedEndpoint | undefined {
     return this.#shards.read(key);
+  }
+
+  #adoptStored(shards: readonly StoredShard[]): void {
+    const admitted = this.#admitStored(shards);
+    for (const { key: storedKey, zone = "", hosts } of shards) {
+      for (const [host, stored] of hosts)
+        if (admitted.get(zone)?.has(host) === true && !this.#hosts.has(host))
+          this.#adopt(host, { zone, storedKey, ...stored });
+      this.controller.enqueue(storedKey);
+    }
+  }
+
+  /**
+   * Adopts the hosts that the leader has stored since `load`, if this replica cannot learn of them from a transfer.
+   * Those without targets are left out, because the leader may be about to withdraw them.
+   */
+  #adoptUnconfirmed(key: string): void {
+    const shard = this.#shards.storedShard(key);
+    if (shard?.zone === undefined || this.#options.isLeader()) return;
+    const unconfirmed = new Set(this.#declarations.unconfirmedAmong(shard.zone, new Set(shard.hosts.keys())));
+    const hosts = new Map(
+      shard.hosts
+        .entries()
+        .filter(
+          ([host, { records }]) => unconfirmed.has(host) && !this.#hosts.has(host) && haveTargets(records),
+        ),
+    );
+    if (hosts.size > 0) this.#adoptStored([{ ...shard, hosts }]);
   }
 
   /** @returns the stored hosts that may be served, by zone */

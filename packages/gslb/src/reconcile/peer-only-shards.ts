@@ -81,11 +81,14 @@ export class PeerOnlyShards {
     return objects.map((object) => ({ key: objectKey(object.metadata), ...storedPeerOnlyHosts(object) }));
   }
 
-  /** Empty outside the operator's namespace, where anyone could have written the label. */
+  storedShard(key: string): StoredShard | undefined {
+    const object = this.#storedObject(key);
+    return object && { key, ...storedPeerOnlyHosts(object) };
+  }
+
   storedHostsOf(key: string): readonly string[] {
-    const object = this.#options.endpoints.get(key);
-    if (object?.metadata.namespace !== this.#options.namespace || !isPeerOnlyEndpoint(object)) return [];
-    return [...new Set(object.spec?.endpoints?.map(({ dnsName = "" }) => canonicalName(dnsName)))];
+    const records = this.#storedObject(key)?.spec?.endpoints;
+    return [...new Set(records?.map(({ dnsName = "" }) => canonicalName(dnsName)))];
   }
 
   add(key: string, host: string): void {
@@ -148,6 +151,14 @@ export class PeerOnlyShards {
       decisions: this.#decisionsOf(key),
       signal,
     });
+  }
+
+  /** `undefined` outside the operator's namespace, where anyone could have written the label. */
+  #storedObject(key: string): DnsEndpoint | undefined {
+    const object = this.#options.endpoints.get(key);
+    return object?.metadata.namespace === this.#options.namespace && isPeerOnlyEndpoint(object)
+      ? object
+      : undefined;
   }
 
   #decisionsOf(key: string): readonly DecisionRecord[] {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseMessage } from "@meridian/dns";
 import { gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
 import { eventType, findCondition, ingressType } from "@meridian/kube";
 import { createBackend, createGslb, createIngress } from "../testdata/demo-objects.ts";
@@ -214,6 +215,63 @@ test("every replica keeps a host that is unhealthy at an oversized peer when its
   await fleet.setReady("us", "both", true);
   await fleet.pass(5_000);
   assert.deepEqual(answers("both"), ["us", "us"]);
+});
+
+test("every replica keeps an oversized peer's host whose local Gslb is deleted while a follower starts", async () => {
+  for (const afterMs of [0, 20, 50]) {
+    const { fleet, deleteGslb, answers } = await openWithOversizedPeer();
+    await fleet.restart("eu2");
+    await fleet.pass(afterMs);
+    await deleteGslb("eu", "both");
+    await fleet.pass(30_000);
+    assert.deepEqual(answers("both"), ["us", "us"], `deleted after ${afterMs} ms`);
+  }
+});
+
+test("a host whose Gslb is deleted before an oversized peer was polled for it stays served", async () => {
+  const { fleet, setHosts } = await open({}, { MERIDIAN_BUDGET_PEER_MIB: "1" });
+  for (const tag of ["eu", "us"]) await fleet.addHost(tag, "both");
+  await setHosts("us", "app", 300);
+  const { authority } = fleet.clusters.get("us")!;
+  await fleet.setReady("us", "both", false);
+  const answer = authority.onSignedQuery!;
+  async function* noResponse(): AsyncGenerator<Uint8Array> {}
+  const isDeclarationQuery = (message: Uint8Array) =>
+    parseMessage(message).questions[0]?.name.startsWith("both._localtargets.");
+  authority.onSignedQuery = (request) =>
+    isDeclarationQuery(request.message) ? noResponse() : answer(request);
+  await fleet.complete((await fleet.restart("eu")).ready);
+  await fleet.pass(3_000);
+  await fleet.complete(
+    fleet.clusters.get("eu")!.client.delete(gslbType, { namespace: "demo", name: "both" }),
+  );
+  await fleet.pass(1_000);
+  authority.onSignedQuery = answer;
+  await fleet.setReady("us", "both", true);
+  await fleet.pass(5_000);
+  assert.equal(fleet.answer("eu", "both"), "us");
+});
+
+test("the status names the cause of an oversized peer's missing hosts, and tells a deleted host from an unhealthy one", async () => {
+  const { fleet, deleteGslb } = await openWithOversizedPeer();
+  const problems = async (tags: readonly string[], wanted: string) => {
+    const sources = tags.map((name) => ({ name, client: fleet.clusters.get(name)!.client }));
+    const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
+    return view.fleet().problems.filter(({ reason }) => reason === wanted);
+  };
+  const [differs] = await problems(["eu", "us"], "AnswersDiffer");
+  assert.equal(differs!.severity, "error");
+  assert.match(differs!.remedy, /^Resolve the PeerTooLarge problem of eu/);
+  await fleet.setReady("us", "solo", false);
+  for (const tag of ["eu", "us"]) await deleteGslb(tag, "both");
+  await fleet.pass(10_000);
+  const down = async (...tags: string[]) =>
+    (await problems(tags, "NoHealthyCluster")).map(({ severity, message }) => `${severity}: ${message}`);
+  assert.deepEqual(await down("eu", "us"), [
+    `error: no cluster is healthy for solo.${zone}`,
+    `warning: no cluster has a Gslb for both.${zone}`,
+  ]);
+  assert.deepEqual(await down("eu"), ["error: no cluster is healthy for 2 hosts"]);
 });
 
 test("an oversized peer's wildcard does not declare the hosts below it", async () => {
