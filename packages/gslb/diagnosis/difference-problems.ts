@@ -83,13 +83,10 @@ export function withCauseOfAbsence(problem: Problem, clusters: readonly ClusterF
   if (cause !== "NXDomain" && cause !== "GslbMissing") return problem;
   const cluster = clusters.find(({ name, state }) => name === geoTag && state === "reachable");
   if (cluster === undefined) return problem;
-  const oversized = linksOf(cluster, problem).find(({ oversized }) => oversized === true);
-  // No transfer will end this difference, however recent it is.
-  if (oversized !== undefined) {
-    const remedy = `Resolve the PeerTooLarge problem of ${cluster.name}, which cannot discover the hosts of ${oversized.geoTag}, or create the Gslb there.`;
-    return { ...problem, severity: "error", remedy };
-  }
-  return problem.severity === "error" ? { ...problem, remedy: absenceRemedy(problem, cluster) } : problem;
+  // No transfer from an oversized peer will end the difference, however recent it is.
+  const isLasting =
+    problem.severity === "error" || linksOf(cluster, problem).some(({ oversized }) => oversized);
+  return isLasting ? { ...problem, severity: "error", remedy: absenceRemedy(problem, cluster) } : problem;
 }
 
 /** A cluster's links to the others that a difference involves. */
@@ -108,6 +105,9 @@ function absenceRemedy(problem: Problem, cluster: ClusterFacts): string {
   if (overBudgetHint(published?.overBudget) !== undefined)
     return `Resolve the OverBudget problem of ${name} first, because it can cause this. ${remedy}`;
   const links = linksOf(cluster, problem);
+  const tooLarge = links.find(({ oversized }) => oversized);
+  if (tooLarge !== undefined)
+    return `Resolve the PeerTooLarge problem of ${name}, which cannot discover the hosts of ${tooLarge.geoTag}, or create the Gslb there.`;
   return links.length > 0 && links.every(({ authentication }) => authentication === "authenticated")
     ? `The clusters share the peer key, so ${name} answers once it has transferred its peers' hosts. If this lasts, check its log for failed zone transfers, or create the Gslb there.`
     : remedy;

@@ -101,7 +101,7 @@ const hostChecks: readonly HostCheck[] = [
     severity: "warning",
     reason: "NoHealthyCluster",
     remedy:
-      "Create the Gslb again if it was deleted by mistake. Otherwise the host is removed within about 5 minutes, once all peers are reachable.",
+      "If the host was removed by mistake, restore its Gslb, Ingress rule or route. Otherwise it is withdrawn within about 5 minutes, once all peers are reachable.",
   },
   {
     affects: ({ state, noRecords }) => state === "down" && noRecords === true,

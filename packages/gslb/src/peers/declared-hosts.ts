@@ -162,6 +162,7 @@ export class DeclaredHosts {
   #record(host: string, found: Declaration | "missing"): void {
     if (found === "missing") {
       const nowMs = this.#context.runtime.clock.monotonicMs();
+      if (this.awaitsFirstPoll(host)) this.#changes.trigger();
       const sinceMs = this.#missingSince.getOrInsertComputed(host, () => nowMs);
       if (nowMs - sinceMs >= removalDelayMs) this.#set(host, undefined);
       return;

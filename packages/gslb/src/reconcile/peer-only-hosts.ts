@@ -80,6 +80,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly #handingOver = new Map<string, number>();
   /** Local hosts that peers declare, and for which `removeHost` is about to be called. */
   readonly #leaving = new Set<string>();
+  /** Former local hosts that are kept until a peer's first poll. A withdrawn host is not polled, so it would not return. */
+  readonly #provisional = new Set<string>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
   /** The hosts that wait to be planned, each with the key of the sliced job that will do so, if there is one. */
   readonly #dirtyHosts = new Map<string, string | undefined>();
@@ -108,6 +110,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
         ofZone: (zone) => this.#peerOnlyHostsOf(zone),
         isPeerOnly: (host) => !this.#localHosts.has(host),
         isLeaving: (host) => this.#leaving.has(host),
+        isProvisional: (host) => this.#provisional.has(host),
         admit: (zone, hosts) => this.#admit(zone, hosts),
         extraSteps: (host) => this.#extraSteps(host),
         byShard: (hosts) => this.byShard(hosts),
@@ -211,9 +214,10 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#handingOver.delete(name);
     const zone = zoneOf(name, this.#options.zones());
     if (zone === undefined) return this.#withdraw(name);
-    // A withdrawn host is not polled, so it would not return while transfers fail.
-    const isKept = this.#declarations.declares(zone, name) || this.#declarations.mayDeclare(zone, name);
-    if (!isKept) return this.#withdraw(name);
+    if (!this.#declarations.declares(zone, name)) {
+      if (!this.#declarations.mayDeclare(zone, name)) return this.#withdraw(name);
+      this.#provisional.add(name);
+    }
     this.#options.hostStates?.release(name);
     const policy = this.#declarations.policies(zone)(name);
     this.#adopt(name, { zone: canonicalName(zone), policy });
@@ -296,8 +300,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
    * Those without targets are left out, because the leader may be about to withdraw them.
    */
   #adoptUnconfirmed(key: string): void {
-    const shard = this.#shards.storedShard(key);
-    if (shard?.zone === undefined || this.#options.isLeader()) return;
+    const shard = this.#options.isLeader() ? undefined : this.#shards.storedShard(key);
+    if (shard?.zone === undefined) return;
     const unconfirmed = new Set(this.#declarations.unconfirmedAmong(shard.zone, new Set(shard.hosts.keys())));
     const hosts = new Map(
       shard.hosts
@@ -413,6 +417,7 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     const known = this.#hosts.get(host);
     if (known === undefined) return;
     this.#hosts.delete(host);
+    this.#provisional.delete(host);
     this.#timers.set(host, undefined);
     this.#revision += 1;
     this.#shards.remove(known.key, host);

@@ -16,6 +16,8 @@ export interface SyncedHosts {
   readonly isPeerOnly: (host: string) => boolean;
   /** Whether a local Gslb is about to give a host up. */
   isLeaving(host: string): boolean;
+  /** Whether a host is served only because a peer had not been polled for it. */
+  isProvisional(host: string): boolean;
   /** @returns the hosts that fit the memory budget */
   admit(zone: string, hosts: ReadonlySet<string>): ReadonlySet<string>;
   byShard(hosts: Iterable<string>): readonly string[];
@@ -100,7 +102,9 @@ export class PeerOnlySync {
     const isCounted = (host: string): boolean => isPeerOnly(host) || hosts.isLeaving(host);
     const wasServed = isServed();
     const served = new Set(hosts.ofZone(zone));
-    const unconfirmed = wasServed ? declarations.unconfirmedAmong(zone, served) : [];
+    const mayStay = (host: string): boolean =>
+      !hosts.isProvisional(host) || declarations.mayDeclare(zone, host);
+    const unconfirmed = wasServed ? declarations.unconfirmedAmong(zone, served).filter(mayStay) : [];
     const declared = wasServed
       ? yield* declarations.hosts(zone, (host) => served.has(host) || isCounted(host))
       : new Set<string>();

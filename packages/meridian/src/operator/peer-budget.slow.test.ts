@@ -252,6 +252,15 @@ test("a host whose Gslb is deleted before an oversized peer was polled for it st
   assert.equal(fleet.answer("eu", "both"), "us");
 });
 
+test("a starting replica withdraws a deleted host at once if the oversized peer does not have it", async () => {
+  const { fleet, deleteGslb, answers } = await openWithOversizedPeer();
+  await fleet.addHost("eu", "local");
+  await fleet.pass(20_000);
+  await fleet.complete((await fleet.restart("eu2")).ready);
+  await deleteGslb("eu", "local");
+  assert.deepEqual(answers("local"), ["NXDOMAIN", "NXDOMAIN"]);
+});
+
 test("the status names the cause of an oversized peer's missing hosts, and tells a deleted host from an unhealthy one", async () => {
   const { fleet, deleteGslb } = await openWithOversizedPeer();
   const problems = async (tags: readonly string[], wanted: string) => {
