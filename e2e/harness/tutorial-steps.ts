@@ -47,7 +47,7 @@ export function shownPattern(shown: string): RegExp {
       ? "(?:.*\\n)*?"
       : `${line
           .split("…")
-          .map((text) => text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&"))
+          .map((text) => RegExp.escape(text))
           .join(".*")}\\s*?\\n`,
   );
   return new RegExp(`^${lines.join("")}`, "m");

@@ -62,7 +62,7 @@ export class HandlerListener<T> implements HandlerRegistration {
   readonly #kept: unknown[] = [];
   /** The size of the objects that were memoized since delivery last started or yielded. */
   #memoizedBytes = 0;
-  #resolveSynced: () => void = () => {};
+  readonly #synced = Promise.withResolvers<void>();
   /**
    * Set after a relist, whose changes are in no meaningful order, so other work must not see a part of them. Also set after
    * evictions, which come in hundreds: each pause would delay the watch events behind them.
@@ -77,7 +77,7 @@ export class HandlerListener<T> implements HandlerRegistration {
     this.#handler = handler;
     this.#options = options;
     this.#stopped = options.stopped;
-    this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
+    this.synced = this.#synced.promise;
   }
 
   get hasSynced(): boolean {
@@ -205,7 +205,7 @@ export class HandlerListener<T> implements HandlerRegistration {
       this.#queue.delete(key);
       if (key === syncMark) {
         this.#hasSynced = true;
-        this.#resolveSynced();
+        this.#synced.resolve();
         continue;
       }
       let known = pending.before;

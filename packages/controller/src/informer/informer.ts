@@ -190,7 +190,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   readonly #decoder = new SlicedDecoder();
   readonly #listeners = new Map<HandlerListener<T>, ResyncSchedule>();
   readonly #waiters = new VersionWaiters((version) => this.hasReached(version));
-  #resolveSynced: () => void = () => {};
+  readonly #synced = Promise.withResolvers<void>();
   /** The number of partitions that have not synced yet. */
   #incomplete: number;
   /** Set while the informer runs. */
@@ -220,7 +220,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       },
     });
     this.lister = this.#cache.store;
-    this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
+    this.synced = this.#synced.promise;
     this.#incomplete = places.length;
     this.#reflectors = places.map((place) => this.#reflector(runtime, place, places.length > 1));
   }
@@ -518,7 +518,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
   #onComplete(): void {
     if (--this.#incomplete > 0) return;
     for (const listener of this.#listeners.keys()) listener.present(this.#cache.objects());
-    this.#resolveSynced();
+    this.#synced.resolve();
   }
 
   #publish(changes: readonly Change<T>[]): void {

@@ -42,7 +42,7 @@ export class Collection<T extends KubeObject> {
   readonly #options: CollectionOptions;
   readonly #denials = new Map<string, Denial>();
   #informer: Informer<T> | undefined;
-  #setReady = (): void => {};
+  readonly #ready = Promise.withResolvers<void>();
   /** Whether only the context's namespace is listed. */
   #isNarrowed = false;
   #failure: ApiError | undefined;
@@ -51,7 +51,7 @@ export class Collection<T extends KubeObject> {
   constructor(runtime: InformerRuntime, options: CollectionOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.ready = new Promise((resolve) => (this.#setReady = resolve));
+    this.ready = this.#ready.promise;
   }
 
   get isListed(): boolean {
@@ -126,7 +126,7 @@ export class Collection<T extends KubeObject> {
           return isFatal ? "stop" : undefined;
         }
         // The resource is forbidden, missing or optional, so the cluster is shown without it while the informer retries.
-        if (!isListed) this.#setReady();
+        if (!isListed) this.#ready.resolve();
         return undefined;
       },
     });
@@ -134,7 +134,7 @@ export class Collection<T extends KubeObject> {
     void informer.addHandler({ onKey: ({ key }) => onChange(key) }).synced.then(() => {
       this.#failure = undefined;
       this.#isNotFound = false;
-      this.#setReady();
+      this.#ready.resolve();
       onChange();
     });
     return informer.run(signal);

@@ -127,7 +127,7 @@ export class FleetReader implements Diagnosis {
   #facts: KnownClusters<WatchedFacts>;
   #fleet: Fleet;
   #hasSettled = false;
-  #setSettled = (): void => {};
+  readonly #settled = Promise.withResolvers<void>();
 
   constructor(runtime: ReaderRuntime, sources: readonly ClusterSource[], options: FleetReaderOptions = {}) {
     const { timeoutMs = 5_000, live = true } = options;
@@ -137,7 +137,7 @@ export class FleetReader implements Diagnosis {
     this.#watches = sources.map((source) => new ClusterWatch(runtime, source, { timeoutMs, onChange }));
     this.#facts = knownClusters(this.#watches, live);
     this.#fleet = fleetSummary(this.#facts, [], runtime.clock.now());
-    this.settled = new Promise((resolve) => (this.#setSettled = resolve));
+    this.settled = this.#settled.promise;
   }
 
   /** Runs until the signal aborts, and keeps retrying the clusters that fail. */
@@ -153,7 +153,7 @@ export class FleetReader implements Diagnosis {
         );
         if (isSettled || this.#options.live) this.#update();
         this.#hasSettled ||= isSettled;
-        if (isSettled) this.#setSettled();
+        if (isSettled) this.#settled.resolve();
         if (this.#options.live) await this.#runtime.clock.sleep(batchMs, signal).catch(() => {});
         const waitMs = this.#ages.recent.length > 0 ? agingMs : this.#fleet.removed && removalAgingMs;
         const cancel =

@@ -38,8 +38,7 @@ export class ConfigMapWatcher extends EventEmitter<{ change: [] }> {
     }: ConfigMapWatcherOptions,
   ) {
     super();
-    let onForbidden: () => void;
-    const forbidden = new Promise<void>((resolve) => (onForbidden = resolve));
+    const { promise: forbidden, resolve: onForbidden } = Promise.withResolvers<void>();
     this.#informer = new Informer<ConfigMap>(runtime, {
       client,
       type: configMapType,

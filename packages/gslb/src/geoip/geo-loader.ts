@@ -48,7 +48,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
   readonly #forbidden = new Wakeup();
   readonly #selector = new GeoSelector();
   #availability: GeoAvailability | undefined;
-  #open = (): void => {};
+  readonly #opened = Promise.withResolvers<void>();
 
   constructor(
     runtime: Pick<Runtime, "clock" | "log" | "random">,
@@ -57,7 +57,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
-    this.opened = new Promise((resolve) => (this.#open = resolve));
+    this.opened = this.#opened.promise;
     const { config, client, namespace, authority } = options;
     if (config.mapPath === undefined)
       this.#configMaps = new Informer<ConfigMap>(runtime, {
@@ -137,7 +137,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     await Promise.race([this.#configMaps?.synced, this.#forbidden.wait(signal), waiting]);
     await this.#source.refresh();
     this.#updateAvailability();
-    this.#open();
+    this.#opened.resolve();
     await Promise.all([informing, this.#source.run(signal)]);
   }
 

@@ -87,14 +87,14 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
   #supersededHosts = 0;
   #isSubscribed = false;
   #packedHosts: Pick<StoredHistory, "hosts"> | undefined;
-  #setStarted = (): void => {};
+  readonly #started = Promise.withResolvers<void>();
 
   constructor(clock: Clock, options: HistoryRecorderOptions) {
     super();
     this.#clock = backgroundClock(clock);
     this.#options = options;
     this.#hosts = new ServedHosts(options.geoTag);
-    this.started = new Promise((resolve) => (this.#setStarted = resolve));
+    this.started = this.#started.promise;
   }
 
   /** The latest hosts that were removed and have not returned, newest first, with the time in wall-clock milliseconds. */
@@ -150,7 +150,7 @@ export class HistoryRecorder extends EventEmitter<{ change: []; removed: [hosts:
 
   /** Runs until the signal aborts. Call it once the zones are served, and again if it fails. */
   async run(signal: AbortSignal): Promise<void> {
-    if (!this.#isSubscribed) await this.#subscribe(signal).finally(this.#setStarted);
+    if (!this.#isSubscribed) await this.#subscribe(signal).finally(this.#started.resolve);
     for (;;) {
       if (this.#noted.size + this.#missing.size === 0) await this.#wakeup.wait(signal);
       await this.#clock.sleep(pauseMs, signal);

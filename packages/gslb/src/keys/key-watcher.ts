@@ -41,8 +41,8 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
     this.#options = options;
     this.#log = runtime.log;
     const { client, namespace } = options;
-    let onForbidden: () => void;
-    this.forbidden = new Promise((resolve) => (onForbidden = resolve));
+    const { promise, resolve: onForbidden } = Promise.withResolvers<void>();
+    this.forbidden = promise;
     this.#secrets = new Informer<Secret>(runtime, {
       client,
       type: secretType,

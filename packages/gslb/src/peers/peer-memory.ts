@@ -121,8 +121,7 @@ export class PeerMemory {
           throw new DnsError("BadTransfer", "too many large transfers are in progress");
       };
     };
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     const waitToConvert = async (): Promise<void> => {
       if (transfer.bytes < largeTransferBytes) return;
       const earlier = this.#converted;

@@ -65,7 +65,7 @@ export class PeerSession {
   readonly #fetcher: ViewFetcher;
   /** Absent if heartbeats are disabled. */
   readonly #monitor: PeerMonitor | undefined;
-  #resolveSynced!: () => void;
+  readonly #synced = Promise.withResolvers<void>();
   /** Why the last heartbeat or serial check failed. */
   #lastFailure = "query timed out";
   #state = initialPeerSessionState;
@@ -78,7 +78,7 @@ export class PeerSession {
     };
     this.zone = zone;
     this.geoTag = geoTag;
-    this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
+    this.synced = this.#synced.promise;
     this.#options = options;
     this.#tasks = tasks;
     this.#log = new PeerSessionLog(runtime, options);
@@ -106,7 +106,7 @@ export class PeerSession {
       dispatch: (input) => this.#dispatch(input),
       heartbeat: () => this.heartbeat,
       isUnresponsive: () => this.#monitor?.isUnresponsive ?? false,
-      onSynced: this.#resolveSynced,
+      onSynced: this.#synced.resolve,
     };
     const checker = (this.#checker = new SerialChecker(context));
     this.declaredHosts = new DeclaredHosts(context);
@@ -280,7 +280,7 @@ export class PeerSession {
   close(): void {
     this.#fetcher.close();
     this.#transfer.close();
-    this.#resolveSynced();
+    this.#synced.resolve();
     this.#tasks.abort(new Error("the peer session was closed"));
   }
 

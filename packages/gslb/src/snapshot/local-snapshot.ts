@@ -46,8 +46,7 @@ export class LocalSnapshot implements InformerObserver {
   readonly #startup: TaskScope;
   readonly #informers = new Set<ObservedInformer>();
   readonly #restored = new Set<ObservedInformer>();
-  readonly #inUse: Promise<void>;
-  #onUse = (): void => {};
+  readonly #inUse = Promise.withResolvers<void>();
   /** The objects for informers that start later in the startup. */
   #caches: Snapshot["caches"] = {};
   #confirmedAt = 0;
@@ -58,7 +57,6 @@ export class LocalSnapshot implements InformerObserver {
     this.#options = options;
     this.#tasks = tasks;
     this.#startup = tasks.child();
-    this.#inUse = new Promise((resolve) => (this.#onUse = resolve));
   }
 
   /** The age of the snapshot while any cache still holds its objects, and otherwise `undefined`. */
@@ -126,7 +124,7 @@ export class LocalSnapshot implements InformerObserver {
     const scope = this.#tasks.child();
     try {
       const finished = step(scope.signal).then(() => false);
-      return await Promise.race([finished, this.#inUse.then(() => isCovered() || finished)]);
+      return await Promise.race([finished, this.#inUse.promise.then(() => isCovered() || finished)]);
     } finally {
       scope.abort(new Error("the snapshot is used instead"));
     }
@@ -178,7 +176,7 @@ export class LocalSnapshot implements InformerObserver {
     this.#caches = snapshot.caches;
     this.#confirmedAt = snapshot.confirmedAt;
     for (const informer of this.#informers) this.#restore(informer);
-    this.#onUse();
+    this.#inUse.resolve();
     const confirmedAt = new Date(snapshot.confirmedAt).toISOString();
     log.warn("the API server is unavailable; starting from the snapshot", { path, confirmedAt, error });
     this.#tasks.start("report the end of the snapshot's use", async (signal) => {

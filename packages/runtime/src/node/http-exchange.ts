@@ -45,8 +45,7 @@ export class HttpExchange {
   readonly #response: NodeResponse;
   readonly #options: ExchangeOptions;
   readonly #abort = new AbortController();
-  readonly #closed: Promise<void>;
-  #resolveClosed!: () => void;
+  readonly #closed = Promise.withResolvers<void>();
   #isClosed = false;
   /** Ends the wait for earlier responses, or for the buffer to drain. */
   #resume: (() => void) | undefined;
@@ -59,7 +58,6 @@ export class HttpExchange {
     this.#request = request;
     this.#response = response;
     this.#options = options;
-    this.#closed = new Promise((resolve) => (this.#resolveClosed = resolve));
     // An HTTP/2 response to HEAD does not report that its stream has closed until it is ended.
     (isHttp2(response) ? response.stream : response).on("close", this.onClose);
     request.on("error", () => {}); // also reported by "close"
@@ -73,7 +71,7 @@ export class HttpExchange {
     this.#isClosed = true;
     if (!this.#answered) this.#abandon();
     this.#resume?.();
-    this.#resolveClosed();
+    this.#closed.resolve();
   };
 
   readonly #countBytes = (bytes: number): void => {
@@ -94,7 +92,7 @@ export class HttpExchange {
       this.#countBytes(exchangeBytes + url.length + headerBytes(rawHeaders));
       if (this.#options.refusal !== undefined) {
         await this.#refuse(this.#options.refusal, true);
-        return await this.#closed;
+        return await this.#closed.promise;
       }
       const body = await readRequestBody(this.#request, this.#options, this.#countBytes);
       this.#countBytes(headerBytes(this.#request.rawTrailers));
@@ -113,7 +111,7 @@ export class HttpExchange {
       this.#options.log.debug("http request aborted", { target: this.#request.url, error });
       this.#break();
     }
-    await this.#closed;
+    await this.#closed.promise;
   }
 
   /** A pipelined request waits until the responses before it are sent, so that a connection buffers only one. */

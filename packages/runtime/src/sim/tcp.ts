@@ -52,8 +52,8 @@ export class SimTcpConnection implements TcpConnection {
 
   constructor(end: ConnectionEnd, onClosed: () => void = () => {}) {
     this.#end = end;
-    let settle: () => void = () => {};
-    this.closed = new Promise((resolve) => (settle = resolve));
+    const { promise, resolve: settle } = Promise.withResolvers<void>();
+    this.closed = promise;
     this.#onClosed = () => {
       settle();
       onClosed();
