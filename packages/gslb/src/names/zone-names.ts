@@ -84,6 +84,8 @@ export function zoneObjectName(zone: string): string {
 }
 
 export const localTargetsLabel = "_localtargets";
+/** Starts the name under which a cluster publishes its targets for a host. */
+export const localTargetsPrefix = "localtargets-";
 
 /** The zone in which a cluster publishes its local targets. NOTIFY messages between clusters refer to this zone. */
 export function localTargetsZone(zone: string): string {
@@ -101,7 +103,7 @@ export function zoneOfLocalTargetsZone(name: string): string | undefined {
 /** Whether a zone's names would collide with the names that the peer protocol uses. */
 function isReservedZone(zone: string): boolean {
   const labels = canonicalName(zone).split(".");
-  return labels.includes(localTargetsLabel) || labels[0]!.startsWith("localtargets-");
+  return labels.includes(localTargetsLabel) || labels[0]!.startsWith(localTargetsPrefix);
 }
 
 function zonePart(zone: ZonePair): string {

@@ -10,7 +10,7 @@ import {
 } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { peerKeyName } from "../keys/peer-key.ts";
-import { localTargetsLabel } from "../names/zone-names.ts";
+import { localTargetsLabel, localTargetsPrefix } from "../names/zone-names.ts";
 
 export interface PrivateZones {
   /** What the first label of each zone's origin starts with: an underscore, and then lowercase text. */
@@ -77,7 +77,7 @@ function isInPrivateZone(query: Uint8Array, labelPrefix: string): boolean {
   if (at === undefined || at === headerOctets) return at !== undefined;
   // A peer also signs its queries for a host, which may have such a label.
   return (
-    labelOffset(query, "localtargets-") !== headerOctets &&
+    labelOffset(query, localTargetsPrefix) !== headerOctets &&
     labelOffset(query, localTargetsLabel) === undefined
   );
 }

@@ -6,10 +6,9 @@ import {
   labelLengthMax,
   nameLengthMax,
 } from "../names/dns-name.ts";
-import { localTargetsLabel, localTargetsZone } from "../names/zone-names.ts";
+import { localTargetsLabel, localTargetsPrefix as prefix, localTargetsZone } from "../names/zone-names.ts";
 import { isPublishable, publishedName } from "./published-host.ts";
 
-const prefix = "localtargets-";
 /** `localtargets-<zone>` is outside the zone, so the apex needs another name. No host starts with a hyphen. */
 const apexPrefix = `${prefix}-apex.`;
 

@@ -7,6 +7,7 @@ import {
 } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { canonicalName, isInZone } from "../../names/dns-name.ts";
+import { localTargetsLabel, localTargetsPrefix } from "../../names/zone-names.ts";
 import { serialIn } from "../soa-response.ts";
 import { renamed, soaData } from "./relay-protocol.ts";
 
@@ -34,7 +35,7 @@ const relayLabels = /(?<=^|\.)_via-[\da-f]{8}/g;
  */
 export function forwardedName(name: string, origin: string): string {
   const label = origin.slice(0, origin.indexOf("."));
-  const isInView = isInZone(name, `_localtargets${origin.slice(label.length)}`);
+  const isInView = isInZone(name, `${localTargetsLabel}${origin.slice(label.length)}`);
   return isInView ? renamed(name, origin) : `${label}${canonicalName(name).slice(label.length)}`;
 }
 
@@ -52,11 +53,11 @@ export function parseForwardedName(
   const [label] = match;
   const rest = forwarded.slice(match.index + label.length);
   if (type === "TXT")
-    return { name: `${forwarded.slice(0, match.index)}_localtargets${rest}`, origins: [label + rest] };
+    return { name: `${forwarded.slice(0, match.index)}${localTargetsLabel}${rest}`, origins: [label + rest] };
   if (match.index > 0 || (type !== "A" && type !== "AAAA")) return undefined;
   const labels = rest.split(".").slice(1);
   const origins = labels.map((_, index) => [label, ...labels.slice(index)].join("."));
-  return { name: `localtargets-${rest}`, origins };
+  return { name: `${localTargetsPrefix}${rest}`, origins };
 }
 
 /**
