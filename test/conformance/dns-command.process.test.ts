@@ -1,76 +1,27 @@
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, rm, symlink, writeFile } from "node:fs/promises";
 import path from "node:path";
-import test, { after } from "node:test";
+import test from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { DnsClient, parseTsigKeyFile, updateZone, ZoneTransferClient } from "@meridian/dns";
-import { silentLogger, type Endpoint } from "@meridian/runtime";
-import { mmsgAvailability, nodeRuntime } from "@meridian/runtime/node";
-import { ChildServer, meridianCommand } from "../support/child-server.ts";
+import { parseTsigKeyFile, updateZone, ZoneTransferClient } from "@meridian/dns";
+import { type Endpoint } from "@meridian/runtime";
+import { mmsgAvailability } from "@meridian/runtime/node";
+import {
+  ask,
+  client,
+  folderWith,
+  localhost,
+  meridian,
+  runtime,
+  secrets,
+  serve,
+  zoneText,
+} from "./dns-command-fixture.ts";
 
 const execute = promisify(execFile);
-const root = await mkdtemp(path.join(tmpdir(), "meridian-dns-command-"));
-const runtime = nodeRuntime({ dataFolder: root, log: silentLogger });
-const client = new DnsClient(runtime);
-after(async () => {
-  await client[Symbol.asyncDispose]();
-  await rm(root, { recursive: true });
-});
-
-const localhost = "127.0.0.1";
 const datapaths = mmsgAvailability().available ? (["mmsg", "dgram"] as const) : (["dgram"] as const);
-const zoneText = (origin: string, serial = 1, address = "192.0.2.7"): string => `$ORIGIN ${origin}.
-$TTL 60
-@ SOA ns hostmaster ${serial} 7200 1800 86400 30
-@ NS ns
-ns A 192.0.2.1
-www A ${address}
-`;
-const secrets = { first: "MTExMTExMTExMTExMTExMTExMTE=", second: "MjIyMjIyMjIyMjIyMjIyMjIyMjI=" };
-
-/** Creates a folder with one server's files. */
-async function folderWith(files: Readonly<Record<string, string>>): Promise<string> {
-  const folder = await mkdtemp(path.join(root, "server-"));
-  for (const [name, text] of Object.entries(files)) await writeFile(path.join(folder, name), text);
-  return folder;
-}
-
-/** Runs `meridian dns …` to completion. */
-function meridian(...words: readonly string[]): {
-  readonly status: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-} {
-  const [program = "", ...before] = meridianCommand;
-  return spawnSync(program, [...before, "dns", ...words], { encoding: "utf8" });
-}
-
-async function serve(folder: string, ...words: readonly string[]): Promise<ChildServer & { at: Endpoint }> {
-  const command = [...meridianCommand, "dns", "--config", path.join(folder, "dns.yaml"), ...words];
-  const server = await ChildServer.start(command, /Serving .* at 127\.0\.0\.1:(\d+)[^\n]*\n/);
-  return Object.assign(server, { at: { address: localhost, port: Number(server.match[1]) } });
-}
-
-async function ask(at: Endpoint, name: string, type = "A"): Promise<string> {
-  const verdict = await client.query({ name, type, servers: [at], deadlineMs: 5_000 });
-  if (verdict.state === "refused") return verdict.rcode;
-  if (verdict.state === "unreachable") return verdict.reason;
-  return verdict.outcome === "data" ? verdict.records.map(({ data }) => data).join() : verdict.outcome;
-}
-
-/** Repeats a query until it gets the expected answer, because a secondary lags behind its primary. */
-async function askUntil(at: Endpoint, name: string, expected: string): Promise<void> {
-  let got = "";
-  for (let tries = 0; tries < 500; tries++) {
-    got = await ask(at, name);
-    if (got === expected) return;
-    await runtime.clock.sleep(20);
-  }
-  assert.equal(got, expected);
-}
 
 function makeCertificate(folder: string, name: string): void {
   const made = spawnSync("openssl", [
@@ -513,102 +464,4 @@ test("a restart does not undo the serial increments caused by key changes", asyn
   await using server = await serve(folder);
   const now = await serial(server.at);
   assert.ok(now > last, `${now} > ${last}`);
-});
-
-test("a configured secondary follows NOTIFY, and serves its stored zone while the primary is down", async () => {
-  const key = { name: "k", secret: secrets.first };
-  const secondaryFolder = await folderWith({});
-  const secondaryConfig = (primary: Endpoint): Promise<void> =>
-    writeFile(
-      path.join(secondaryFolder, "dns.yaml"),
-      JSON.stringify({
-        listen: ["127.0.0.1:0"],
-        keys: [key],
-        zones: [
-          {
-            origin: "a.test",
-            primaries: [{ server: `127.0.0.1:${primary.port}`, key: "k" }],
-            copyFolder: "copies",
-          },
-        ],
-      }),
-    );
-  const primaryFolder = await folderWith({ "a.zone": zoneText("a.test") });
-  const primaryConfig = (port: number, notify: readonly object[]): Promise<void> =>
-    writeFile(
-      path.join(primaryFolder, "dns.yaml"),
-      JSON.stringify({
-        listen: [`127.0.0.1:${port}`],
-        keys: [key],
-        zones: [{ file: "a.zone", transfers: [{ key: "k" }], notify }],
-      }),
-    );
-  await primaryConfig(0, []);
-  const primary = await serve(primaryFolder);
-  await secondaryConfig(primary.at);
-  const secondary = await serve(secondaryFolder);
-  await askUntil(secondary.at, "www.a.test", "192.0.2.7");
-
-  await writeFile(path.join(primaryFolder, "a.zone"), zoneText("a.test", 2, "192.0.2.8"));
-  await primaryConfig(0, [{ server: `127.0.0.1:${secondary.at.port}`, key: "k" }]);
-  primary.signal("SIGHUP");
-  await askUntil(secondary.at, "www.a.test", "192.0.2.8");
-
-  await primary[Symbol.asyncDispose]();
-  await secondary[Symbol.asyncDispose]();
-  await using again = await serve(secondaryFolder);
-  assert.equal(await ask(again.at, "www.a.test"), "192.0.2.8");
-});
-
-test("a reload that changes a secondary's primaries, key or copyFolder keeps serving the zone", async () => {
-  const listen = ["127.0.0.1:0"];
-  const zones = [{ file: "a.zone", transfers: [{ key: "k" }] }];
-  await using primary = await serve(
-    await folderWith({
-      "a.zone": zoneText("a.test"),
-      "dns.yaml": JSON.stringify({ listen, keys: [{ name: "k", secret: secrets.first }], zones }),
-    }),
-  );
-  const primaries = [{ server: `127.0.0.1:${primary.at.port}`, key: "k" }];
-  const config = (secret: string, zone: object, ...more: readonly object[]): string =>
-    JSON.stringify({
-      listen,
-      keys: [{ name: "k", secret }],
-      zones: [{ origin: "a.test", primaries, ...zone }, ...more],
-    });
-  const folder = await folderWith({ "dns.yaml": config(secrets.first, {}) });
-  await using secondary = await serve(folder);
-  await askUntil(secondary.at, "www.a.test", "192.0.2.7");
-  // The primary rejects the new secret, so the zone cannot be transferred again.
-  const changes = [{}, { primaries: [{ server: "127.0.0.1:1" }] }, { copyFolder: "copies" }];
-  for (const [round, change] of changes.entries()) {
-    await writeFile(path.join(folder, "b.zone"), zoneText("b.test", round + 1, `192.0.2.${round}`));
-    await writeFile(path.join(folder, "dns.yaml"), config(secrets.second, change, { file: "b.zone" }));
-    secondary.signal("SIGHUP");
-    await askUntil(secondary.at, "www.b.test", `192.0.2.${round}`);
-    assert.equal(await ask(secondary.at, "www.a.test"), "192.0.2.7");
-  }
-});
-
-test("a zone that a reload turns into a secondary no longer accepts updates", async () => {
-  const config = (zone: object): string =>
-    JSON.stringify({ listen: ["127.0.0.1:0"], keys: [{ name: "k", secret: secrets.first }], zones: [zone] });
-  const folder = await folderWith({
-    "a.zone": zoneText("a.test"),
-    "dns.yaml": config({ file: "a.zone", journal: "a.updates", updates: [{ key: "k" }] }),
-  });
-  await using server = await serve(folder);
-  const primaries = [{ server: "127.0.0.1:1" }];
-  await writeFile(path.join(folder, "dns.yaml"), config({ origin: "a.test", primaries }));
-  server.signal("SIGHUP");
-  await askUntil(server.at, "www.a.test", "SERVFAIL");
-  const [key] = parseTsigKeyFile(`key "k" { algorithm hmac-sha256; secret "${secrets.first}"; };`);
-  const { state } = await updateZone(client, {
-    zone: "a.test",
-    primary: { servers: [server.at] },
-    key: key!,
-    changes: [{ kind: "add", ttl: 60, name: "new.a.test", type: "A", data: "192.0.2.9" }],
-    deadlineMs: 3_000,
-  });
-  assert.equal(state, "refused");
 });

@@ -117,6 +117,8 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #hasRecords = false;
+  /** Whether the served version exceeded its share of the memory at the last refresh. */
+  #isOverShare = false;
   /** Set if the served version is from primaries that have all been replaced. Its serial says nothing about the new ones. */
   #isFromOtherPrimaries = false;
   #problem: string | undefined;
@@ -256,6 +258,7 @@ export class SecondaryZone implements AsyncDisposable {
         // The primaries come first, because a transfer would have to fit beside the saved copy.
         if (this.#at === "empty" && now >= (this.#loadRetry?.retryAtMs ?? Infinity)) await this.#loadCopy();
         await this.#compactor.compactIfSparse(clock, this.#memory);
+        this.#warnIfOverShare();
       } catch (error) {
         if (signal.aborted) return;
         // #check should not throw, but a bug there must not stop future refreshes.
@@ -264,6 +267,15 @@ export class SecondaryZone implements AsyncDisposable {
       }
       await this.#saver.storeIfDue();
     }
+  }
+
+  /** Other zones can shrink the share of a served zone. Otherwise that would go unnoticed until a restart refuses it. */
+  #warnIfOverShare(): void {
+    const bytes = this.zone.tree.usedOctets - this.#compactor.reclaimableBytes;
+    const problem = this.#at === "current" ? this.#memory?.loadProblem(bytes) : undefined;
+    if (problem !== undefined && !this.#isOverShare)
+      this.#log.warn("a restart may refuse this secondary zone, because other zones have grown", { problem });
+    this.#isOverShare = problem !== undefined;
   }
 
   /** Whether the primaries' serials and incremental transfers apply to the local records. */

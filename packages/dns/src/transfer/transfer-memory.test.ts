@@ -141,6 +141,35 @@ test("zones share the memory limit, and each leaves some of it to the others", (
   second.hold(2 ** 20);
 });
 
+test("a served zone warns once when other zones leave too little for its next start", async () => {
+  const { sim, node, logs, open } = setup();
+  await primaryNode(sim, 2, makeLargeZone());
+  const start = (memory: TransferMemory) => open([at(2)], { memory, copyFolder: "zones" });
+  let otherMiB = 0;
+  const crowded = () => {
+    const memory = memoryOf(8);
+    return { memory, other: memory.open(() => otherMiB * 2 ** 20) };
+  };
+  const { memory, other } = crowded();
+  await start(memory);
+  const warningsAfterRefreshes = async () => {
+    await sim.run({ untilMs: sim.nowMs + 200_000 });
+    return logs.filter((line) => JSON.stringify(line).includes("a restart may refuse"));
+  };
+  assert.deepEqual(await warningsAfterRefreshes(), []);
+  // Another zone's transfer does not count, because it ends.
+  other.hold(4 * 2 ** 20);
+  otherMiB = 1;
+  assert.deepEqual(await warningsAfterRefreshes(), []);
+  other.release();
+  otherMiB = 5;
+  const warnings = await warningsAfterRefreshes();
+  assert.equal(warnings.length, 1);
+  assert.match(JSON.stringify(warnings), /p\.test.*needs more than the 2\.6 MiB available to it.*; raise it/);
+  node.restart();
+  assert.equal((await start(crowded().memory)).zone.ready, false);
+});
+
 test("a saved copy is read in parts, and only as far as the zone fits", async () => {
   const { sim, node, open } = setup();
   const zone = makeLargeZone();

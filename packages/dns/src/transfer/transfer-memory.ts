@@ -27,6 +27,8 @@ export interface ZoneMemory extends Disposable {
   hold(bytes: number): void;
   /** @throws DnsError `TooLarge` if the served zone may not grow by this much */
   checkGrowth(bytes: number): void;
+  /** Why a zone of this size could not be loaded after the other served zones, or `undefined` if it could. */
+  loadProblem(bytes: number): string | undefined;
   /** Ends the work that `hold` was called for. */
   release(): void;
 }
@@ -82,6 +84,7 @@ export class TransferMemory {
       },
       checkGrowth: (bytes) =>
         this.#check(servedBytes() + bytes, this.usedBytes - account.heldBytes - servedBytes()),
+      loadProblem: (bytes) => this.#problem(bytes, this.#servedBytes - servedBytes()),
       release: () => {
         this.#options.onRelease?.(Math.max(0, startBytes + account.heldBytes - servedBytes()));
         account.heldBytes = 0;
@@ -93,6 +96,10 @@ export class TransferMemory {
     };
   }
 
+  get #servedBytes(): number {
+    return this.#accounts.values().reduce((sum, { servedBytes }) => sum + servedBytes(), 0);
+  }
+
   #measureIfDue(addedBytes: number): void {
     this.#unmeasuredBytes += addedBytes;
     if (this.#unmeasuredBytes < measureIntervalBytes) return;
@@ -101,13 +108,15 @@ export class TransferMemory {
   }
 
   #check(bytes: number, otherBytes: number): void {
+    const problem = this.#problem(bytes, otherBytes);
+    if (problem !== undefined) throw new DnsError("TooLarge", problem);
+  }
+
+  #problem(bytes: number, otherBytes: number): string | undefined {
     const { limitBytes } = this;
     const availableBytes = Math.max(0, limitBytes - otherBytes) * freeShare;
-    if (bytes <= availableBytes) return;
-    throw new DnsError(
-      "TooLarge",
-      `the zone needs more than the ${mebibytes(availableBytes)} MiB available to it, of the ${mebibytes(limitBytes)} MiB for all ${this.#options.kind ?? "secondary"} zones; ${this.#options.remedy}`,
-    );
+    if (bytes <= availableBytes) return undefined;
+    return `the zone needs more than the ${mebibytes(availableBytes)} MiB available to it, of the ${mebibytes(limitBytes)} MiB for all ${this.#options.kind ?? "secondary"} zones; ${this.#options.remedy}`;
   }
 }
 
