@@ -44,7 +44,7 @@ const results: SingleSection = {
       "- `first answer` counts from the start of the container's process. `out` and `back` are the times of the last of 200 hosts, spread over all.",
       "- After a `restart`, the peer resumes once it is out of every answer. In the `long outage`, the operator first writes every status.",
       "- For `restart from the snapshot`, kube-apiserver is stopped.",
-      "- Idle CPU is measured over 30 s without a metrics scrape, whose cost is shown separately.",
+      "- Idle CPU is measured over 30 s, after a pause as long, and without a metrics scrape, whose cost is shown separately.",
       "- Cells show the median (min–max) of the rounds, or a single run.",
     ],
   },
@@ -153,6 +153,8 @@ async function measureOutage(
 
 async function measureIdle(fleet: FootprintFleet, container: Container, idleMs: number): Promise<Values> {
   await untilQuiet(container);
+  // Short bursts of work can follow a large start for about 15 s after it looks quiet, and do not recur.
+  await sleep(idleMs);
   const idleMillicores = await millicoresDuring(container, () => sleep(idleMs));
   const startMs = machineMs();
   const scrapeMillicores = await millicoresDuring(container, () => fleet.scrape());
