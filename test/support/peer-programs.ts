@@ -76,9 +76,12 @@ async function programPath(name: PeerName): Promise<string> {
   return path.join(root, ".cache/peers", hash.digest("hex").slice(0, 16), name);
 }
 
-/** Keep these flags stable: different flags miss Go's build cache. */
+/**
+ * Keep these flags stable: different flags miss Go's build cache. The tags avoid C libraries, which a Pod that mounts the
+ * program may not have.
+ */
 function flagsOf(name: PeerName): readonly string[] {
-  return ["-buildvcs=false", `-ldflags=${peers[name].linker}`];
+  return ["-buildvcs=false", "-tags=netgo,osusergo", `-ldflags=${peers[name].linker}`];
 }
 
 function sourcesOf(name: PeerName): string {
