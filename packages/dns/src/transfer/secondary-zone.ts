@@ -269,9 +269,9 @@ export class SecondaryZone implements AsyncDisposable {
     }
   }
 
-  /** Other zones can shrink the share of a served zone. Otherwise that would go unnoticed until a restart refuses it. */
+  /** A zone's share shrinks as other zones grow. Without this warning, nothing would show that until a restart refuses the zone. */
   #warnIfOverShare(): void {
-    const bytes = this.zone.tree.usedOctets - this.#compactor.reclaimableBytes;
+    const bytes = this.#compactor.compactedBytes;
     const problem = this.#at === "current" ? this.#memory?.loadProblem(bytes) : undefined;
     if (problem !== undefined && !this.#isOverShare)
       this.#log.warn("a restart may refuse this secondary zone, because other zones have grown", { problem });

@@ -22,6 +22,11 @@ export class ZoneCompactor {
     return Math.max(0, this.#zone.tree.freeOctets - this.builtFreeBytes);
   }
 
+  /** The zone's size after a compaction, which is also what loading it again takes. */
+  get compactedBytes(): number {
+    return this.#zone.tree.usedOctets - this.reclaimableBytes;
+  }
+
   /** Whether enough is reclaimable to be worth a compaction. */
   get isSparse(): boolean {
     return this.#zone.tree.isSparse(this.#freeShare);
@@ -40,7 +45,7 @@ export class ZoneCompactor {
     const zone = this.#zone;
     const { tree } = zone;
     if (!this.isSparse || (unlessPinned && tree.isPinned)) return;
-    const copyBytes = zone.tree.usedOctets - this.reclaimableBytes;
+    const copyBytes = this.compactedBytes;
     try {
       // Checked first, because a failed `hold` causes a garbage collection.
       memory?.checkGrowth(copyBytes);

@@ -1,8 +1,9 @@
 import { foldNameText, TransferServer, type Authority } from "@meridian/dns";
 import type { Clock } from "@meridian/runtime";
 import { peerKeyName } from "../keys/peer-key.ts";
+import { localTargetsLabel } from "../names/zone-names.ts";
 
-const viewLabel = [...new TextEncoder().encode("_localtargets")];
+const viewLabel = [...new TextEncoder().encode(localTargetsLabel)];
 
 /**
  * Creates a transfer server that gives this cluster's views (`_localtargets.<zone>`) to clients that authenticate with
