@@ -45,6 +45,11 @@ test("the status, managed fields and needed entries do not count as a truncation
   });
 });
 
+test("an object without a long map is not copied", () => {
+  const reading = readingOf({ metadata: { ...metadata, managedFields: [{ a: 1 }], labels: mapOf("a b") } });
+  assert.equal(limitMaps(reading, mapLimit), reading);
+});
+
 test("truncating the bytes equals truncating the decoded value", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "é", '"', "\\", ",", ":", "{", "]", '"x1":') });
   const { value } = fc.letrec((tie) => ({

@@ -113,7 +113,8 @@ function findExcess(
     ) {
       // `managedFields` repeats the keys of a large status, which must not count as a truncation.
       const end = skipValue(json, at - 1);
-      removed.push([at, end - 1]);
+      // Emptying it copies the whole object, so that is done only if it may hold a long map.
+      if (end - at >= entryBytesMin * limit.entriesMax) removed.push([at, end - 1]);
       at = end;
     } else if (byte === openBrace || byte === openBracket) {
       parents.push(container);

@@ -195,7 +195,10 @@ export class CachePartition<T extends ObjectLike> implements ReflectorTarget {
     if (filter === undefined) return true;
     let isAdmitted = true;
     try {
-      isAdmitted = filter.admits(object.decodeForEvent(read), object.encoded);
+      const value = object.decodeForEvent("decodeOnce");
+      isAdmitted = filter.admits(value, object.encoded);
+      // Memoizing refused objects would let a flood of them cause one major garbage collection after another.
+      if (isAdmitted && read === "decode") object.rememberForEvent(value);
     } catch (error) {
       // Damaged bytes fail the request, so that they are fetched again. One odd object must not.
       if (error instanceof ControllerError && error.code === "MalformedResponse") {

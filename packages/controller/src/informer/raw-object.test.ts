@@ -44,6 +44,8 @@ test("an event omits only the top-level spec, however the JSON is written", () =
     `${status} , "spec" : "é" `,
     `"sp\\u0065c":{"a":1},${status}`,
     `"special":1,"spec":null,${status}`,
+    `"spec":{"a":"${"x".repeat(9_000)}"},"data":"${"x".repeat(9_000)}"`,
+    `"spec":{"a":1},"data":"${"x".repeat(9_000)}"`,
     status,
   ]) {
     const text = `{"kind":"Pod","metadata":{${metadata}},${members}}`;

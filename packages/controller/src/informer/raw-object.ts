@@ -1,5 +1,6 @@
 import { freeze, objectKey, type ObjectMeta } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
+import { freeBytes } from "@meridian/runtime/internal";
 import { ControllerError } from "../controller-error.ts";
 import { memberOf, skipValue, unsure } from "../client/json-scan.ts";
 import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
@@ -36,6 +37,8 @@ export type DecodeMethod = "decode" | "decodeOnce";
 const malformed = new WeakSet<RawObject<unknown>>();
 /** The memoized results of `decodeForEvent` that have no spec. */
 const withoutSpec = new WeakMap<RawObject<unknown>, WeakRef<object>>();
+/** A spec that takes less than this share of its object is faster to parse than to cut out. */
+const cutSpecShareMin = 1 / 16;
 const specName = Buffer.from('spec"');
 
 /**
@@ -113,14 +116,28 @@ export class RawObject<T> {
 
   /** Decodes the object for a filter, an index or a handler. */
   decodeForEvent(read: DecodeMethod): T {
-    if (!this.omitsSpec) return this[read]();
+    const value = this.omitsSpec ? this.#decodeWithoutSpec() : this.decodeOnce();
+    if (read === "decode") this.rememberForEvent(value);
+    return value;
+  }
+
+  /** Memoizes a result of `decodeForEvent`. It then stays in memory until the next major garbage collection. */
+  rememberForEvent(value: T): void {
+    if (!this.omitsSpec) {
+      if (this.memoized === undefined) this.remember(value as object);
+    } else if (withoutSpec.get(this)?.deref() === undefined) {
+      withoutSpec.set(this, new WeakRef(value as object));
+    }
+  }
+
+  #decodeWithoutSpec(): T {
     const known = withoutSpec.get(this)?.deref();
     if (known !== undefined) return known as T;
-    const json = withNullSpec(this.slab.bytes.subarray(this.at, this.at + this.length));
+    const whole = this.slab.bytes.subarray(this.at, this.at + this.length);
+    const json = withoutLargeSpec(whole);
     const { spec: _, ...rest } = this.#parse(json, 0, json.length) as { readonly spec?: unknown };
-    const value = this.#finish(rest);
-    if (read === "decode") withoutSpec.set(this, new WeakRef(value as object));
-    return value;
+    if (json !== whole) freeBytes(json);
+    return this.#finish(rest);
   }
 
   #finish(parsed: unknown): T {
@@ -200,12 +217,12 @@ export class RawObject<T> {
   }
 }
 
-/** Replaces the value of `spec` with null. Unusual JSON is returned unchanged. */
-function withNullSpec(json: Buffer): Buffer {
+/** Replaces the value of `spec` with null. Returns `json` itself if it is unusual, or if the spec is too small to be worth a copy. */
+function withoutLargeSpec(json: Buffer): Buffer {
   const spec = memberOf(json, 1, specName);
   if (typeof spec !== "object") return json;
   const end = skipValue(json, spec.value);
-  if (end === unsure) return json;
+  if (end === unsure || end - spec.value < cutSpecShareMin * json.length) return json;
   return Buffer.concat([json.subarray(0, spec.value), Buffer.from("null"), json.subarray(end)]);
 }
 

@@ -32,9 +32,12 @@ const keyLengthMax = 63 + 1 + 253;
 /** Not counted, because list items of built-in kinds lack them. An object must cost the same after a list as after a watch event. */
 const typeFields = /(?<=^\{)(?:"(?:apiVersion|kind)":"[^"]*",)+/;
 const typeFieldsBytesMax = 128;
-const codeOf = (character: string): number => character.charCodeAt(0);
-const [comma, brace, colon, quote] = [codeOf(","), codeOf("{"), codeOf(":"), codeOf('"')];
-const [zero, nine] = [codeOf("0"), codeOf("9")];
+const comma = 0x2c;
+const brace = 0x7b;
+const colon = 0x3a;
+const quote = 0x22;
+const zero = 0x30;
+const nine = 0x39;
 
 /** Estimates the memory of an object in an informer cache. */
 export function cacheDemandOf(object: KubeObject, json: Uint8Array, kind: string): CacheDemand {
@@ -136,9 +139,11 @@ export function jsonBytes(json: Uint8Array): number {
 /** Estimates the values in JSON without parsing it. An array adds none of its own, and punctuation in strings counts too. */
 export function jsonValues(json: Uint8Array): number {
   let values = 0;
-  for (let at = 0; at < json.length; at++)
-    if (json[at] === comma || json[at] === brace) values++;
-    else if (json[at] === colon && followsNumericKey(json, at)) values += numericKeyValues;
+  for (let at = 0, end = json.length; at < end; at++) {
+    const byte = json[at];
+    if (byte === comma || byte === brace) values++;
+    else if (byte === colon && followsNumericKey(json, at)) values += numericKeyValues;
+  }
   return values;
 }
 
