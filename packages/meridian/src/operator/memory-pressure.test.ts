@@ -52,6 +52,16 @@ for (const [when, change, compactionMiB] of [
     ]);
   });
 
+test("while V8 optimizes for size, the heap may grow into the memory above half of the reserve, by 10% to 30%", () => {
+  const growth = (freeMiB: number, change = {}) =>
+    Number(heapFlags({ ...short, freeBytes: freeMiB * MiB, ...change }, 26)[1]!.split("=")[1]);
+  assert.deepEqual(
+    [0, 58, 59, 70, 87].map((freeMiB) => growth(freeMiB)),
+    [10, 10, 15, 25, 30],
+  );
+  assert.deepEqual([growth(87, { isStarting: true }), growth(87, { limitBytes: 176 * MiB })], [10, 10]);
+});
+
 test("V8 compiles later only under a limit of up to 176 MiB", () => {
   const compilesLater = (limitMiB: number) =>
     heapFlags({ ...short, limitBytes: limitMiB * MiB }, 26).includes("--invocation-count-for-maglev=3000");

@@ -3,6 +3,8 @@ const mebibyte = 2 ** 20;
 const reserveBytes = 88 * mebibyte;
 /** That frees memory, so stopping at once would keep the usage near the limit. */
 const holdMs = 60_000;
+/** With less free memory, compacting the heap matters more than short pauses. */
+const criticalBytes = reserveBytes / 2;
 /** Node never sets V8's heap limit below half of this, which is too much for a smaller container. */
 const smallContainerBytes = 512 * mebibyte;
 /** Up to this limit, the reserve is half of the memory or more, so memory always counts as short. */
@@ -31,6 +33,17 @@ export function heapGrowthPercent(freeBytes: number, heapBytes: number): number 
   return Math.min(Math.max(10, 10 * Math.floor(percent / 10)), 50);
 }
 
+/**
+ * The same while V8 optimizes for size. Garbage may take the memory above `criticalBytes`, because at 10% a full budget can
+ * have a major collection every 250 ms, and watch events queue up behind them.
+ */
+function reducedGrowthPercent({ limitBytes, freeBytes, heapBytes, isStarting }: HeapState): number {
+  // A tiny container has no memory to spare, and a start has no failover to delay.
+  if (limitBytes <= tinyContainerBytes || isStarting) return 10;
+  const percent = (100 * (freeBytes - criticalBytes)) / heapBytes;
+  return Math.min(Math.max(10, 5 * Math.floor(percent / 5)), 30);
+}
+
 export interface HeapState extends Omit<MemoryReading, "nowMs"> {
   readonly limitBytes: number;
   readonly heapBytes: number;
@@ -41,11 +54,13 @@ export interface HeapState extends Omit<MemoryReading, "nowMs"> {
 export function heapFlags(state: HeapState, nodeMajor: number): readonly string[] {
   const { limitBytes, freeBytes, heapBytes, isStarting, optimizesForSize } = state;
   const flags = [optimizesForSize ? "--optimize-for-size" : "--no-optimize-for-size"];
-  if (limitBytes < smallContainerBytes)
-    flags.push(`--heap-growing-percent=${heapGrowthPercent(optimizesForSize ? 0 : freeBytes, heapBytes)}`);
+  if (limitBytes < smallContainerBytes) {
+    const percent = optimizesForSize ? reducedGrowthPercent(state) : heapGrowthPercent(freeBytes, heapBytes);
+    flags.push(`--heap-growing-percent=${percent}`);
+  }
   // V8 prints an error for an unknown flag, so these are set only for the image's version.
   if (nodeMajor === 26) {
-    const size = isStarting || freeBytes < reserveBytes / 2 ? compactionMiB.default : compactionMiB.limited;
+    const size = isStarting || freeBytes < criticalBytes ? compactionMiB.default : compactionMiB.limited;
     flags.push(`--compaction-max-evacuated-bytes-mb-for-reduce-memory=${size}`);
     if (limitBytes <= tinyContainerBytes) flags.push(`--invocation-count-for-maglev=${callsBeforeCompiling}`);
   }
