@@ -34,10 +34,10 @@ export function heapGrowthPercent(freeBytes: number, heapBytes: number): number 
 }
 
 /**
- * The same while V8 optimizes for size. Garbage may take the memory above `criticalBytes`, because at 10% a full budget can
- * have a major collection every 250 ms, and watch events queue up behind them.
+ * How much the heap may grow while V8 optimizes for size, in percent. Garbage may take the memory above `criticalBytes`.
+ * With a fixed 10%, a full budget can cause a major collection every 250 ms, which delays watch events.
  */
-function reducedGrowthPercent({ limitBytes, freeBytes, heapBytes, isStarting }: HeapState): number {
+function sizeOptimizedGrowthPercent({ limitBytes, freeBytes, heapBytes, isStarting }: HeapState): number {
   // A tiny container has no memory to spare, and a start has no failover to delay.
   if (limitBytes <= tinyContainerBytes || isStarting) return 10;
   const percent = (100 * (freeBytes - criticalBytes)) / heapBytes;
@@ -55,7 +55,9 @@ export function heapFlags(state: HeapState, nodeMajor: number): readonly string[
   const { limitBytes, freeBytes, heapBytes, isStarting, optimizesForSize } = state;
   const flags = [optimizesForSize ? "--optimize-for-size" : "--no-optimize-for-size"];
   if (limitBytes < smallContainerBytes) {
-    const percent = optimizesForSize ? reducedGrowthPercent(state) : heapGrowthPercent(freeBytes, heapBytes);
+    const percent = optimizesForSize
+      ? sizeOptimizedGrowthPercent(state)
+      : heapGrowthPercent(freeBytes, heapBytes);
     flags.push(`--heap-growing-percent=${percent}`);
   }
   // V8 prints an error for an unknown flag, so these are set only for the image's version.
