@@ -1,4 +1,4 @@
-import { parseObjectKey } from "@meridian/kube";
+import { deepEqual, parseObjectKey } from "@meridian/kube";
 import { peerViewBytes } from "../../resources/record-cost.ts";
 import {
   excessBytes,
@@ -29,6 +29,7 @@ export class CacheAccounts {
   #heldBytes = 0;
   #heldHosts = 0;
   #staticBytes = 0;
+  #haveUsedKeysChanged = true;
 
   constructor(limits: CacheLimits) {
     this.#limits = limits;
@@ -56,12 +57,13 @@ export class CacheAccounts {
     return this.#staticBytes;
   }
 
-  add(demand: CacheDemand): void {
-    this.#count(demand, 1);
-  }
-
-  remove(demand: CacheDemand): void {
-    this.#count(demand, -1);
+  /** Adds, replaces or removes the demand of one object. */
+  update(before: CacheDemand | undefined, after: CacheDemand | undefined): void {
+    if (before !== undefined) this.#count(before, -1);
+    if (after !== undefined) this.#count(after, 1);
+    this.#haveUsedKeysChanged ||=
+      !deepEqual(before?.served?.uses, after?.served?.uses) ||
+      !deepEqual(before?.served?.borrows, after?.served?.borrows);
   }
 
   namespaces(): ReadonlyMap<string, NamespaceDemand> {
@@ -74,7 +76,14 @@ export class CacheAccounts {
     );
   }
 
-  usedKeys(): UsedKeys {
+  /**
+   * Collecting the keys of a full budget blocks failovers for tens of milliseconds, and most changes leave them the same.
+   *
+   * @param last the result of the previous call, if the caller still has it. Keeping it here would take memory while all objects fit.
+   */
+  usedKeys(last?: UsedKeys): UsedKeys {
+    if (last !== undefined && !this.#haveUsedKeysChanged) return { used: last.used, borrowed: last.borrowed };
+    this.#haveUsedKeysChanged = false;
     const [used, borrowed] = [new Set<ReferenceKey>(), new Set<ReferenceKey>()];
     for (const { gslbs } of this.#accounts.values())
       for (const { served } of gslbs) {

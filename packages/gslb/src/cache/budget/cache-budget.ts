@@ -376,10 +376,9 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
   #count(tracked: Tracked, stored: CacheDemand): CacheDemand {
     const { demands, planned } = tracked;
     const before = demands.get(stored.key);
-    if (before !== undefined) this.#accounts.remove(before);
     const demand = planned.addTo(stored);
     demands.set(demand.key, demand);
-    this.#accounts.add(demand);
+    this.#accounts.update(before, demand);
     this.#updateSlice(tracked, before, demand);
     return demand;
   }
@@ -448,7 +447,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     if (demand === undefined) return;
     tracked.demands.delete(key);
     tracked.planned.delete(key);
-    this.#accounts.remove(demand);
+    this.#accounts.update(demand, undefined);
     this.#updateSlice(tracked, demand);
     if (tracked.omitted.delete(key)) this.emit("change", tracked.informer.type, key);
     this.#onChange();
@@ -491,7 +490,8 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const before = this.#cutoffs;
     const limitBytes = this.limitBytes;
     const namespaces = this.#accounts.namespaces();
-    this.#cutoffs = allocateCache(namespaces, { limitBytes, ...this.#accounts.usedKeys() });
+    const [lastCutoff] = before.values();
+    this.#cutoffs = allocateCache(namespaces, { limitBytes, ...this.#accounts.usedKeys(lastCutoff) });
     for (const [namespace, cutoff] of this.#cutoffs)
       for (const demand of namespaces.get(namespace)!.demands)
         if (!isBeforeCutoff(demand, cutoff)) this.#omit(this.#trackedOf(demand), demand.key);
