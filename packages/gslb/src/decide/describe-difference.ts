@@ -9,7 +9,7 @@ export function describeDifference(
   const differ = `${listed(clusters)} give different answers for ${hosts}`;
   const others = listed(about);
   const source = `the DNS server ${about.length === 0 ? "" : `of ${others} `}at ${server}`;
-  const createGslb = `Create the Gslb in ${geoTag}, or give all clusters the same peer key so that they answer for each other's hosts. If it exists, meridian status there shows why it is not served.`;
+  const createGslb = `Create the Gslb in ${geoTag}, or give all clusters the same peer key so that they answer for each other's hosts. If the Gslb exists or the key is shared, meridian status there shows why the host is not served.`;
   switch (cause) {
     case "NXDomain":
       return {

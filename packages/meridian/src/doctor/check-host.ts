@@ -109,7 +109,7 @@ function checkAgreement({ host, responses, waitMs }: HostProbe): readonly Result
   const message = `answers still differ after ${waitMs / 1000} s: ${answers}`;
   // k8gb also returns NXDOMAIN for a host without healthy targets.
   const remedy = responses.some((each) => isNxdomain(each) && !each.server.isK8gb)
-    ? "Create the Gslb in the cluster that answers NXDOMAIN, or give all clusters the same peer key. If it exists, meridian status there shows why it is not served."
+    ? "Create the Gslb in the cluster that answers NXDOMAIN, or give all clusters the same peer key. If the Gslb exists or the key is shared, meridian status there shows why the host is not served."
     : "Check that the clusters reach each other's DNS servers, and that each has the Gslb with the same strategy.";
   if (responses.some(({ server }) => server.isK8gb) && waitMs < k8gbPropagationMs) {
     const wait = `k8gb polls its peers every 30 s, so run again with --wait ${k8gbPropagationMs / 1000}.`;
