@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import path from "node:path";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, hostOf, setReady } from "./harness/application.ts";
 import { eventually, throughout } from "../test/support/eventually.ts";
@@ -22,6 +23,8 @@ const withThreshold = {
 };
 const dropHost = "nothreshold.cloud.example.com";
 const keepHost = "threshold.cloud.example.com";
+/** The name under which a relay serves the zone of us. */
+const relayedUs = "_via-79adb2a2.cloud.example.com";
 
 if (await enterNamespace()) {
   let fleet: Fleet;
@@ -146,6 +149,11 @@ if (await enterNamespace()) {
         "-o",
         `jsonpath={..conditions[?(@.type=="PeersReachable")].message}`,
       ]);
+    // us has just restarted. It answers for its hosts before it has stored a serial, and can be relayed only after that.
+    await eventually("za can relay us", async () => {
+      const options = ["-k", path.join(fleet.dataFolder, "za", "peers.key")];
+      assert.equal((await fleet.dig("za", relayedUs, { type: "SOA", options })).status, "NOERROR");
+    });
     await cut([[a, b]]);
     await throughout("za relays", () => answersNow(["eu", "us"], dropHost, [eu, us, za]), { forMs: 4_000 });
     await eventually("eu reports the cut", async () =>

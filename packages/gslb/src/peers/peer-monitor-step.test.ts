@@ -119,11 +119,12 @@ for (const [name, before, input, status, effects] of transitions)
 const none: Repeats = { losses: 0, stalls: 0 };
 const timeouts: readonly (readonly [string, MonitorState, tookMs: number, Repeats, RepeatDecision["do"]])[] =
   [
-    ["on a clean link", alive, 2_000, none, "return"],
+    ["on a clean link", { ...alive, lastHeardAtMs: 1_600 }, 2_000, none, "return"],
+    ["while nothing else is answered", { ...alive, lastHeardAtMs: 100 }, 2_000, none, "repeat"],
     ["while the peer is suspect", lastRetry, 2_000, none, "repeat"],
     ["after two repeats", lastRetry, 2_000, { ...none, losses: 2 }, "return"],
-    ["during a stall", alive, 5_000, none, "repeat"],
-    ["after eight stalls", alive, 5_000, { ...none, stalls: 8 }, "return"],
+    ["during a stall", { ...alive, lastHeardAtMs: 5_000 }, 5_000, none, "repeat"],
+    ["after eight stalls", { ...alive, lastHeardAtMs: 5_000 }, 5_000, { ...none, stalls: 8 }, "return"],
     ["in a restart window", restarting, 2_000, none, "wait"],
     ["after the verdict", dead, 5_000, none, "return"],
   ];

@@ -10,6 +10,7 @@ import {
   heartbeatReport,
   initialMonitorState,
   isInGrace,
+  isServing,
   isUnresponsive,
   mayBeStarting,
   needsRelay,
@@ -34,6 +35,7 @@ import { RelayClient, type Relay } from "./relay/relay-client.ts";
 import type { RelayReport } from "./relay/relay-protocol.ts";
 import type { SerialChecker } from "./serial-checker.ts";
 import type { SessionContext } from "./session-context.ts";
+import { SoaQueries } from "./soa-queries.ts";
 import type { ViewFetcher } from "./view-fetcher.ts";
 
 interface Fetching {
@@ -60,6 +62,7 @@ export class PeerMonitor {
   readonly #parts: Parts;
   readonly #clock: Clock;
   readonly #sender: HeartbeatSender;
+  readonly #soaQueries: SoaQueries;
   readonly #relayClient: RelayClient;
   /** Limits refreshes to one per second. */
   readonly #refresh: NotifyThrottle;
@@ -89,6 +92,7 @@ export class PeerMonitor {
       dnsClient,
       onResponse: (response) => this.#dispatch({ seen: "heartbeat response", ...response }),
     });
+    this.#soaQueries = new SoaQueries(dnsClient);
     this.#relayClient = new RelayClient({
       zone,
       geoTag,
@@ -231,7 +235,9 @@ export class PeerMonitor {
 
   async #queryOnce(question: DnsQueryOptions): Promise<Verdict> {
     const sentAtMs = this.#clock.monotonicMs();
-    const verdict = await this.#parts.dnsClient.query(question);
+    const verdict = await (question.type === "SOA"
+      ? this.#soaQueries.query({ ...question, signal: question.signal ?? this.#context.tasks.signal })
+      : this.#parts.dnsClient.query(question));
     if (verdict.state === "answered") this.#dispatch({ seen: "answer", question, verdict });
     else this.#dispatch({ seen: "query failed", sentAtMs });
     return verdict;
@@ -258,8 +264,10 @@ export class PeerMonitor {
       isChecking: checker.isChecking,
       relayProblem: this.#relayClient.transferProblem,
     };
+    const wasServing = isServing(this.#state);
     const { state, effects } = monitorStep(this.#state, input, facts);
     this.#state = state;
+    if (!wasServing && isServing(state)) this.#soaQueries.resend();
     for (const effect of effects) this.#perform(effect, atMs);
     this.#reportForwarder();
   }

@@ -59,8 +59,10 @@ function afterLoss({ losses, stalls }: Repeats): RepeatDecision {
 }
 
 /** Whether packet loss may explain a failed query. On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
-function mayBeLost(state: MonitorState, { verdict, sentAtMs }: QueryAttempt): boolean {
+function mayBeLost(state: MonitorState, { verdict, sentAtMs, endedAtMs }: QueryAttempt): boolean {
   const { status, lossRate } = state.liveness;
   if (verdict.state !== "unreachable" || verdict.unverified === true || status === "unknown") return false;
-  return lossRate > lossyRate || status === "suspect" || state.livenessChangedAtMs >= sentAtMs;
+  // With a long heartbeat interval or timeout, a query on a cut link fails before the peer is suspect.
+  const isSilent = (state.lastHeardAtMs ?? -Infinity) < (sentAtMs + endedAtMs) / 2;
+  return isSilent || lossRate > lossyRate || status === "suspect" || state.livenessChangedAtMs >= sentAtMs;
 }

@@ -63,6 +63,45 @@ test("a change made just as the link is cut arrives through the relay", async ()
   }
 });
 
+test("a query that times out before the next heartbeat is overdue causes no failover", async () => {
+  const slow = { heartbeatMs: 5_000 };
+  for (let offsetMs = 0; offsetMs < slow.heartbeatMs; offsetMs += 700) {
+    const fleet = await RelayFleet.open(three, { members: { eu: slow, us: slow, za: slow } });
+    await fleet.advance(10_000 + offsetMs);
+    const changes = fleet.watch("eu", "us");
+    fleet.simulation.partition("eu", "us");
+    fleet.session("eu", "us").handleNotify({ isAuthenticated: true });
+    await fleet.advance(40_000);
+    assert.deepEqual(changes, [], `cut after ${offsetMs} ms`);
+    assert.equal(fleet.session("eu", "us").contact.via, "za");
+  }
+});
+
+test("a link that is cut just after the peer has started causes no failover", async () => {
+  for (let startMs = 2_000; startMs < 4_000; startMs += 250) {
+    const fleet = await RelayFleet.open(three);
+    const { replica, address } = fleet.at("us");
+    // The relay's queries wait for the second port after the starting peer has refused them.
+    const servers = [5300, 53].map((port) => ({ address, port }));
+    fleet.at("za").peers.setServers(zoneName, "us", servers);
+    fleet.simulation.isolate("us");
+    await fleet.advance(8_000);
+    replica.isReady = false;
+    replica.keyring.replace([]);
+    fleet.simulation.heal();
+    await fleet.advance(startMs);
+    replica.keyring.replace([fleetKey()]);
+    replica.isReady = true;
+    await fleet.advance(600);
+    assert.equal(fleet.session("za", "us").contact.mode, "copy", `ready after ${startMs} ms`);
+    await fleet.simulation.run({ until: () => fleet.seen("eu", "us") === usUp });
+    const changes = fleet.watch("eu", "us");
+    fleet.simulation.partition("eu", "us");
+    await fleet.advance(8_000);
+    assert.deepEqual(changes, []);
+  }
+});
+
 test("targets, declared hosts and metadata follow through the relay, incrementally", async () => {
   const fleet = await relayed(three);
   const events: string[] = [];
