@@ -458,7 +458,7 @@ const gslbConditions: readonly Condition[] = [
         "NXDomain",
         "False",
         "A peer has no Gslb for a host, and answers NXDOMAIN.",
-        "Create the Gslb there, or give all clusters the same peer key. If that is already so, run `meridian status` there.",
+        "Create the Gslb there, or give all clusters the same peer key. If it already has the Gslb or the key, run `meridian status` there.",
       ],
       [
         "GslbMissing",

@@ -53,7 +53,8 @@ export const settingNotes: Readonly<Record<string, string>> = {
   MERIDIAN_WITNESSES: "The port defaults to 53. See [Run a witness](../witness.md).",
   RECONCILE_REQUEUE_SECONDS:
     "With 0, peers are still polled every 30 seconds, so that an outage is detected.",
-  MERIDIAN_PEER_DEADLINE_MS: "A peer that was reachable is queried twice before it counts as unreachable.",
+  MERIDIAN_PEER_DEADLINE_MS:
+    "A peer that was reachable is queried at least twice before it counts as unreachable.",
   MERIDIAN_PEER_AUTH:
     "`required` ignores peers that do not authenticate with the [shared key](../security.md), which includes every k8gb cluster. It has no effect without a key.",
   MERIDIAN_RATE_LIMIT: "Enabled by default. See the [options](#rate-limit-and-tcp-options).",

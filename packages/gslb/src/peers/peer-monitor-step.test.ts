@@ -85,7 +85,7 @@ const transitions: readonly (readonly [
     dead,
     response(soa(1)),
     "alive",
-    "prefer server, refresh, update relaying",
+    "prefer server, resend SOA queries, refresh, update relaying",
   ],
   ["a newer serial is followed", alive, response(soa(2)), "alive", "prefer server, follow serial"],
   [
@@ -120,7 +120,7 @@ const none: Repeats = { losses: 0, stalls: 0 };
 const timeouts: readonly (readonly [string, MonitorState, tookMs: number, Repeats, RepeatDecision["do"]])[] =
   [
     ["on a clean link", { ...alive, lastHeardAtMs: 1_600 }, 2_000, none, "return"],
-    ["while nothing else is answered", { ...alive, lastHeardAtMs: 100 }, 2_000, none, "repeat"],
+    ["while nothing else is answered", { ...alive, lastHeardAtMs: -100 }, 2_000, none, "repeat"],
     ["while the peer is suspect", lastRetry, 2_000, none, "repeat"],
     ["after two repeats", lastRetry, 2_000, { ...none, losses: 2 }, "return"],
     ["during a stall", { ...alive, lastHeardAtMs: 5_000 }, 5_000, none, "repeat"],

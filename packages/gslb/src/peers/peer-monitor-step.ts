@@ -46,7 +46,13 @@ export type MonitorEffect =
   | { readonly do: "log restart"; readonly windowSeconds: number }
   | {
       readonly do:
-        "cancel probes" | "refresh" | "recheck" | "confirm restart" | "update relaying" | "log suspicion";
+        | "cancel probes"
+        | "resend SOA queries"
+        | "refresh"
+        | "recheck"
+        | "confirm restart"
+        | "update relaying"
+        | "log suspicion";
     };
 
 /** What a step reads besides its state: the monotonic time, the settings, and facts from the session. */
@@ -97,6 +103,7 @@ const graceEndings = {
  *     in either grace  watched      the last grace period ends, and the link is not        refresh, unless it is serving
  *     dead             watched      the peer answers a probe or any other query            refresh
  *     any              the same     heartbeat responses change their kind                  refresh
+ *     any              the same     a heartbeat shows that the peer is serving again       resend SOA queries
  *     any              the same     the peer is serving, but its view is not transferred   recheck, with backoff
  *
  * Heartbeats are unsigned and never supply targets, so a forged response can only delay a verdict until the next poll.
@@ -118,7 +125,9 @@ export function monitorStep(state: MonitorState, input: MonitorInput, facts: Mon
         facts,
       );
       const heard = next(alive, { lastHeardAtMs: facts.atMs });
-      return afterLinkChange(readHeartbeat(heard, verdict, facts), state.liveness.status, facts);
+      let step = readHeartbeat(heard, verdict, facts);
+      if (!isServing(state) && isServing(step.state)) step = next(step, {}, { do: "resend SOA queries" });
+      return afterLinkChange(step, state.liveness.status, facts);
     }
     case "answer": {
       const { question, verdict } = input;

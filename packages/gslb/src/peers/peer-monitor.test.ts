@@ -226,8 +226,9 @@ test("a peer that returns too slowly for a transfer and for host queries is used
   assert.equal(await timeUntil("unreachable"), 0);
   intercept(() => undefined);
   stallTcp(false);
-  assertWithin(await timeUntil("fresh"), 0, 5_000);
-  await advance(1_000);
+  const freshMs = await timeUntil("fresh");
+  assertWithin(freshMs, 0, 2_000);
+  await advance(3_000 - freshMs);
   assert.equal(session.contact.mode, "copy");
 });
 

@@ -10,7 +10,6 @@ import {
   heartbeatReport,
   initialMonitorState,
   isInGrace,
-  isServing,
   isUnresponsive,
   mayBeStarting,
   needsRelay,
@@ -264,10 +263,8 @@ export class PeerMonitor {
       isChecking: checker.isChecking,
       relayProblem: this.#relayClient.transferProblem,
     };
-    const wasServing = isServing(this.#state);
     const { state, effects } = monitorStep(this.#state, input, facts);
     this.#state = state;
-    if (!wasServing && isServing(state)) this.#soaQueries.resend();
     for (const effect of effects) this.#perform(effect, atMs);
     this.#reportForwarder();
   }
@@ -293,6 +290,8 @@ export class PeerMonitor {
         return this.#sender.send(orderedServers(state()), atMs, effect.unansweredAtMs);
       case "cancel probes":
         return this.#sender.cancel();
+      case "resend SOA queries":
+        return this.#soaQueries.resend();
       case "prefer server":
         return dispatch({ seen: "server responded", server: effect.server });
       case "declare dead":

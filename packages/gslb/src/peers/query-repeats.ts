@@ -58,11 +58,14 @@ function afterLoss({ losses, stalls }: Repeats): RepeatDecision {
   return losses < maxLosses ? { do: "repeat", repeats: { losses: losses + 1, stalls } } : { do: "return" };
 }
 
-/** Whether packet loss may explain a failed query. On a clean link a timeout is the peer's fault, for example because its main thread hangs. */
-function mayBeLost(state: MonitorState, { verdict, sentAtMs, endedAtMs }: QueryAttempt): boolean {
+/**
+ * Whether the network may explain a failed query. If the peer has answered heartbeats meanwhile, and none was lost, a timeout is the
+ * peer's fault, for example because its main thread hangs.
+ */
+function mayBeLost(state: MonitorState, { verdict, sentAtMs }: QueryAttempt): boolean {
   const { status, lossRate } = state.liveness;
   if (verdict.state !== "unreachable" || verdict.unverified === true || status === "unknown") return false;
-  // With a long heartbeat interval or timeout, a query on a cut link fails before the peer is suspect.
-  const isSilent = (state.lastHeardAtMs ?? -Infinity) < (sentAtMs + endedAtMs) / 2;
-  return isSilent || lossRate > lossyRate || status === "suspect" || state.livenessChangedAtMs >= sentAtMs;
+  // With a long heartbeat interval or a high round-trip estimate, a query on a cut link fails before the peer is suspect.
+  if ((state.lastHeardAtMs ?? -Infinity) < sentAtMs) return true;
+  return lossRate > lossyRate || status === "suspect" || state.livenessChangedAtMs >= sentAtMs;
 }

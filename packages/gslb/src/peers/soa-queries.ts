@@ -3,8 +3,8 @@ import { ChildAbort } from "../tasks/child-abort.ts";
 import { serialIn } from "./soa-response.ts";
 
 /**
- * Sends a peer's SOA queries. One that a starting peer has refused or dropped waits for its timeout, in case another server or a
- * valid signature follows. Serial checks run one at a time, so that would delay the first transfer, and relaying with it.
+ * Sends a peer's SOA queries, and resends the pending ones when the peer starts serving. Otherwise a query that the starting peer
+ * has refused could block the next serial check until its timeout.
  */
 export class SoaQueries {
   readonly #dnsClient: Pick<DnsClient, "query">;
@@ -27,7 +27,7 @@ export class SoaQueries {
     return await promise.finally(() => this.#resends.delete(resend));
   }
 
-  /** Sends the queries in flight again. Only a response with a serial ends one early, and its timeout stays the same. */
+  /** Only a response with a serial ends a query early. The original query's timeout still applies. */
   resend(): void {
     for (const resend of this.#resends) resend();
   }
