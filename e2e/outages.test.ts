@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import path from "node:path";
 import { after, before, test } from "node:test";
 import { deploy, exposedAddress, hostOf, setReady } from "./harness/application.ts";
 import { eventually, throughout } from "../test/support/eventually.ts";
@@ -23,8 +22,6 @@ const withThreshold = {
 };
 const dropHost = "nothreshold.cloud.example.com";
 const keepHost = "threshold.cloud.example.com";
-/** The name under which a relay serves the zone of us. */
-const relayedUs = "_via-79adb2a2.cloud.example.com";
 
 if (await enterNamespace()) {
   let fleet: Fleet;
@@ -149,11 +146,6 @@ if (await enterNamespace()) {
         "-o",
         `jsonpath={..conditions[?(@.type=="PeersReachable")].message}`,
       ]);
-    // us has just restarted. It answers for its hosts before it has stored a serial, and can be relayed only after that.
-    await eventually("za can relay us", async () => {
-      const options = ["-k", path.join(fleet.dataFolder, "za", "peers.key")];
-      assert.equal((await fleet.dig("za", relayedUs, { type: "SOA", options })).status, "NOERROR");
-    });
     await cut([[a, b]]);
     await throughout("za relays", () => answersNow(["eu", "us"], dropHost, [eu, us, za]), { forMs: 4_000 });
     await eventually("eu reports the cut", async () =>
@@ -179,6 +171,29 @@ if (await enterNamespace()) {
     await answersNow(["eu", "us", "za"], keepHost, [eu, us, za]);
     await heal();
     await fleet.answers(dropHost, [eu, us, za], { withinMs: noticedMs });
+  });
+
+  test("a cluster that cannot store its serial is still followed around a cut link", async () => {
+    const [a, b] = await dnsAddresses();
+    const serials = ["-n", "k8gb", "configmap", "meridian-localtargets-serials"];
+    const zoneOfUsHas = (status: string): Promise<void> =>
+      eventually(`the _localtargets zone of us answers ${status}`, async () => {
+        const response = await fleet.dig("us", "_localtargets.cloud.example.com", { type: "SOA" });
+        assert.equal(response.status, status);
+      });
+    await fleet.kubectl("us", ["patch", ...serials, "-p", '{"immutable":true}']);
+    await cut([[a, b]]);
+    await setReady(fleet, "us", { ...withThreshold, ready: false });
+    await fleet.answers(keepHost, [eu, za]);
+    await zoneOfUsHas("SERVFAIL");
+    await throughout("za forwards", () => answersNow(["eu", "us", "za"], dropHost, [eu, us, za]), {
+      forMs: 6_000,
+    });
+    await setReady(fleet, "us", { ...withThreshold, ready: true });
+    await fleet.answers(keepHost, [eu, us, za]);
+    await fleet.kubectl("us", ["delete", ...serials]);
+    await heal();
+    await zoneOfUsHas("NOERROR");
   });
 
   test("a restart keeps an unreachable peer's targets while the threshold lasts", async () => {

@@ -41,6 +41,8 @@ export interface MonitorState {
   readonly forwarder?: Forwarder | undefined;
   /** The last serial that was polled through a forwarder, and when to poll it again. */
   readonly forwardedPoll?: { readonly serial: number; readonly repeatAtMs: number } | undefined;
+  /** Set while a forwarder reports no serial: when the last poll through it was requested. */
+  readonly polledWithoutSerialAtMs?: number | undefined;
   /** The peer was declared dead, and neither it nor another cluster has shown since that it is alive. */
   readonly isDeclaredDead: boolean;
   readonly last?: LastResponse;

@@ -11,6 +11,7 @@ import {
   type MonitorState,
 } from "./peer-monitor-state.ts";
 import { isReachable, isUnreachable, type Reachability } from "./reachability.ts";
+import type { Forwarder } from "./relay/forwarded-query.ts";
 import type { RelayedContact } from "./relay/relay-client.ts";
 import { announcedWindowSeconds } from "./restart-announcement.ts";
 import { serialIn, soaIn } from "./soa-response.ts";
@@ -103,7 +104,7 @@ const graceEndings = {
  *     in either grace  watched      the last grace period ends, and the link is not        refresh, unless it is serving
  *     dead             watched      the peer answers a probe or any other query            refresh
  *     any              the same     heartbeat responses change their kind                  refresh
- *     any              the same     a heartbeat shows that the peer is serving again       resend SOA queries
+ *     any              the same     a heartbeat is answered after an outage or an error    resend SOA queries
  *     any              the same     the peer is serving, but its view is not transferred   recheck, with backoff
  *
  * Heartbeats are unsigned and never supply targets, so a forged response can only delay a verdict until the next poll.
@@ -126,7 +127,8 @@ export function monitorStep(state: MonitorState, input: MonitorInput, facts: Mon
       );
       const heard = next(alive, { lastHeardAtMs: facts.atMs });
       let step = readHeartbeat(heard, verdict, facts);
-      if (!isServing(state) && isServing(step.state)) step = next(step, {}, { do: "resend SOA queries" });
+      const isChanged = state.liveness.status !== "alive" || state.last?.kind !== step.state.last?.kind;
+      if (isChanged && verdict?.state === "answered") step = next(step, {}, { do: "resend SOA queries" });
       return afterLinkChange(step, state.liveness.status, facts);
     }
     case "answer": {
@@ -260,18 +262,28 @@ function afterRelayedContact(step: MonitorStep, contact: RelayedContact, facts: 
   // If the peer has not answered for two polls either, the link is cut.
   if (facts.atMs - (step.state.lastHeardAtMs ?? -Infinity) > 2 * facts.periodMs)
     step = markLinkDown(step, facts);
-  if (forwarder !== undefined) return pollThroughRelay(step, forwarder.serial, facts);
+  if (forwarder !== undefined) return pollThroughRelay(step, forwarder, facts);
   // While the peer is only suspect, its view still counts as direct.
   return isDown || isUnresponsive(step.state) ? next(step, {}, { do: "use relayed view", contact }) : step;
 }
 
-/** Polls each reported serial twice. A lagging replica of the peer can answer the first poll, and no NOTIFY reveals that. */
+/** A peer without a serial is polled after each NOTIFY that it sends to the relay, and when it has a serial again. */
 function pollThroughRelay(
   step: MonitorStep,
-  serial: number,
-  { atMs, reachability }: MonitorFacts,
+  { serial, notifiedAtMs }: Forwarder,
+  { atMs, reachability, isTransferred }: MonitorFacts,
 ): MonitorStep {
-  if (!isReachable(reachability)) return next(step, { forwardedPoll: undefined }, { do: "refresh" });
+  const polledAtMs = step.state.polledWithoutSerialAtMs;
+  const refresh = (polledWithoutSerialAtMs?: number): MonitorStep =>
+    next(step, { forwardedPoll: undefined, polledWithoutSerialAtMs }, { do: "refresh" });
+  if (!isReachable(reachability)) return refresh();
+  if (serial === undefined)
+    return isTransferred || notifiedAtMs > (polledAtMs ?? -Infinity) ? refresh(atMs) : step;
+  return polledAtMs === undefined ? pollSerial(step, serial, atMs) : refresh();
+}
+
+/** Polls each reported serial twice. A lagging replica of the peer can answer the first poll, and no NOTIFY reveals that. */
+function pollSerial(step: MonitorStep, serial: number, atMs: number): MonitorStep {
   const last = step.state.forwardedPoll;
   const follow = { do: "follow serial", serial } as const;
   if (last?.serial !== serial)

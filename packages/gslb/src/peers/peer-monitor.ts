@@ -138,16 +138,16 @@ export class PeerMonitor {
     return { geoTag: options.geoTag, servers: orderedServers(state()), timeoutMs };
   }
 
-  /** The report for a cluster that cannot reach the peer. `undefined` unless the peer itself has signed its current serial. */
+  /** The report for a cluster that cannot reach the peer. `undefined` unless the peer itself has signed a response. */
   get relayReport(): RelayReport | undefined {
     const session = this.#context.state();
-    const serial =
-      session.fetch.mode === "transfer" ? this.#context.transfer.view.serial : session.signedSerial;
+    const signed = session.fetch.mode === "transfer" ? this.#context.transfer.view : session.signed;
     const { lastHeardAtMs, liveness } = this.#state;
-    if (relayOf(session) !== undefined || serial === undefined || lastHeardAtMs === undefined)
+    if (relayOf(session) !== undefined || signed === undefined || lastHeardAtMs === undefined)
       return undefined;
     const atMs = this.#clock.monotonicMs();
     const timeoutMs = maxSilenceMs(liveness, this.#parts.heartbeatMs);
+    const { serial } = signed;
     return { serial, ageMs: atMs - lastHeardAtMs, timeoutMs, restartMs: restartMsLeft(this.#state, atMs) };
   }
 

@@ -43,8 +43,8 @@ export interface PeerSessionState {
    * count, because it may come from a starting peer that has not loaded its key yet.
    */
   readonly lacksKey: boolean;
-  /** The serial that the peer signed in the last check, if its view could not be transferred. */
-  readonly signedSerial?: number | undefined;
+  /** The peer's signed response in the last check, if its view could not be transferred. */
+  readonly signed?: { readonly serial: number | undefined } | undefined;
   /** The relay that forwards queries while the direct link is down. */
   readonly forwardedVia?: string | undefined;
   /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
@@ -214,7 +214,7 @@ function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">):
         preferredServer: check.server ?? state.preferredServer,
         servesView: check.serial !== undefined,
         isPolledWithKey: check.isAuthenticated,
-        signedSerial: check.isAuthenticated ? check.serial : undefined,
+        signed: check.isAuthenticated ? { serial: check.serial } : undefined,
         lacksKey: !check.isAuthenticated && check.server !== undefined,
       };
       // The current round signs its queries, so each of them would time out before it is retried without the key.
@@ -297,7 +297,7 @@ function failAllHosts(state: PeerSessionState, reason: string, order: number): P
   const stop = { do: "stop host polling" } as const;
   if (state.fetch.mode === "undecided" && state.fetch.areHostsFailed) return step(state, stop);
   const fetch: FetchState = { mode: "undecided", areHostsFailed: true };
-  return step({ ...state, fetch, lacksKey: false, signedSerial: undefined }, stop, {
+  return step({ ...state, fetch, lacksKey: false, signed: undefined }, stop, {
     do: "fail all hosts",
     reason,
     order,

@@ -1,5 +1,5 @@
 import type { DnsClient, DnsQueryOptions, TsigKey, Verdict } from "@meridian/dns";
-import type { Endpoint, Runtime } from "@meridian/runtime";
+import type { Clock, Endpoint, Runtime } from "@meridian/runtime";
 import type { PeerAuthentication, PeerLinkState } from "../state/cluster-state.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { DeclaredHosts } from "./declared-hosts.ts";
@@ -38,6 +38,8 @@ export interface PeerContact {
 }
 
 const skippedReason = "not queried because queries for other hosts failed";
+/** Any older NOTIFY is reported as this old. */
+const maxNotifiedMs = 3_600_000;
 const contactModes = { undecided: "nothing", transfer: "copy", polling: "questions" } as const;
 
 /**
@@ -57,6 +59,7 @@ export class PeerSession {
   readonly synced: Promise<void>;
   readonly declaredHosts: DeclaredHosts;
   readonly #options: PeerSessionOptions;
+  readonly #clock: Clock;
   readonly #tasks: TaskScope;
   readonly #log: PeerSessionLog;
   readonly #recorder: ViewRecorder;
@@ -68,6 +71,8 @@ export class PeerSession {
   readonly #synced = Promise.withResolvers<void>();
   /** Why the last heartbeat or serial check failed. */
   #lastFailure = "query timed out";
+  /** When the last signed NOTIFY arrived, in monotonic milliseconds. */
+  #notifiedAtMs = -Infinity;
   #state = initialPeerSessionState;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeerSessionOptions) {
@@ -80,6 +85,7 @@ export class PeerSession {
     this.geoTag = geoTag;
     this.synced = this.#synced.promise;
     this.#options = options;
+    this.#clock = runtime.clock;
     this.#tasks = tasks;
     this.#log = new PeerSessionLog(runtime, options);
     this.#recorder = new ViewRecorder(options);
@@ -184,7 +190,11 @@ export class PeerSession {
 
   /** See `PeerMonitor.relayReport`. */
   get relayReport(): RelayReport | undefined {
-    return this.#monitor?.relayReport;
+    const report = this.#monitor?.relayReport;
+    if (report === undefined || report.serial !== undefined) return report;
+    // A peer that is starting or failing has no serial either, but does not answer for its hosts.
+    if (this.link.reachability !== "reachable") return undefined;
+    return { ...report, notifiedMs: Math.min(this.#clock.monotonicMs() - this.#notifiedAtMs, maxNotifiedMs) };
   }
 
   /** Sends the peer a query that another cluster has relayed. It is neither repeated nor relayed again. */
@@ -271,8 +281,11 @@ export class PeerSession {
 
   /** Schedules a serial check, within the limits of `NotifyThrottle`. */
   handleNotify({ isAuthenticated = false, serial }: ThrottledNotify = {}): void {
-    if (isAuthenticated) this.#dispatch({ seen: "signed notify" });
-    if (isAuthenticated && serial !== undefined) this.#transfer.expectSerial(serial);
+    if (isAuthenticated) {
+      this.#notifiedAtMs = this.#clock.monotonicMs();
+      this.#dispatch({ seen: "signed notify" });
+      if (serial !== undefined) this.#transfer.expectSerial(serial);
+    }
     if (serial !== undefined) this.#fetcher.onNotifiedSerial(serial);
     this.#fetcher.checkSoon({ isAuthenticated, serial });
   }

@@ -5,13 +5,12 @@ import type { Verdict } from "@meridian/dns";
 import { SoaQueries } from "./soa-queries.ts";
 
 const timeout: Verdict = { state: "unreachable", reason: "query timed out" };
-const nxdomain = { state: "answered", outcome: "nxdomain", records: [] } as unknown as Verdict;
-const records = [{ type: "SOA", data: "ns. hostmaster. 7 30 5 20 30" }];
-const withSerial = { state: "answered", outcome: "data", records } as unknown as Verdict;
+const servfail = { state: "refused", rcode: "SERVFAIL" } as Verdict;
+const answer = { state: "answered", outcome: "data" } as Verdict;
 
 for (const [name, second, expected] of [
-  ["ends the query if it returns a serial", withSerial, withSerial],
-  ["leaves the result to the original query otherwise", nxdomain, timeout],
+  ["ends the query if it is answered", answer, answer],
+  ["leaves the result to the original query otherwise", servfail, timeout],
 ] as const)
   test(`a resent SOA query ${name}`, async () => {
     const sent: { respond: (verdict: Verdict) => void; signal: AbortSignal | undefined }[] = [];

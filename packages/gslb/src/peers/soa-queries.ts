@@ -1,6 +1,5 @@
 import type { DnsClient, DnsQueryOptions, Verdict } from "@meridian/dns";
 import { ChildAbort } from "../tasks/child-abort.ts";
-import { serialIn } from "./soa-response.ts";
 
 /**
  * Sends a peer's SOA queries, and resends the pending ones when the peer starts serving. Otherwise a query that the starting peer
@@ -20,14 +19,14 @@ export class SoaQueries {
     const send = (): Promise<Verdict> => this.#dnsClient.query({ ...question, signal: abort.signal });
     const { promise, resolve, reject } = Promise.withResolvers<Verdict>();
     const resend = (): void => {
-      send().then((verdict) => serialIn(verdict) !== undefined && resolve(verdict), reject);
+      send().then((verdict) => verdict.state === "answered" && resolve(verdict), reject);
     };
     this.#resends.add(resend);
     send().then(resolve, reject);
     return await promise.finally(() => this.#resends.delete(resend));
   }
 
-  /** Only a response with a serial ends a query early. The original query's timeout still applies. */
+  /** Only an answer ends a query early, and not an error. The original query's timeout still applies. */
   resend(): void {
     for (const resend of this.#resends) resend();
   }

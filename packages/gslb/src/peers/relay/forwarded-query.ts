@@ -20,8 +20,10 @@ export interface Forwarder {
   readonly origin: string;
   /** The key that the relay has authenticated with. */
   readonly key: TsigKey;
-  /** The peer's newest serial that a relay has reported. */
-  readonly serial: number;
+  /** The peer's newest serial that a relay has reported. `undefined` while the peer has not stored one. */
+  readonly serial: number | undefined;
+  /** Without a serial: when the peer last notified the relay of a change, in monotonic milliseconds. */
+  readonly notifiedAtMs: number;
   /** Until when the relay counts as reaching the peer, in monotonic milliseconds. A restarting peer is not reached. */
   readonly reachesUntilMs: number;
 }
@@ -78,7 +80,7 @@ export async function queryThrough(
   // A replica of the relay that runs 0.1.0 has looked the name up in its own zone.
   if (verdict.authoritative) return "declined";
   // A lagging replica of the relay can report the serial of the transferred view, which must not come back into use.
-  const isLagging = isNewerSerial(serial, serialIn(verdict) ?? serial);
+  const isLagging = serial !== undefined && isNewerSerial(serial, serialIn(verdict) ?? serial);
   const records = isLagging
     ? verdict.records.map((soa) => ({ ...soa, data: soaData(serial) }))
     : verdict.records;

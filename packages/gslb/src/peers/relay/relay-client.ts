@@ -92,7 +92,7 @@ interface ReceivedReport extends RelayReport {
  * A round queries only the relay in use if that gave a fresh report in the last heartbeat interval, and otherwise `fanOut`
  * relays in rotation. Rounds overlap, so a dead relay costs one interval and not a timeout.
  *
- * A relay whose transfer has failed forwards queries instead. The rounds still look for one that can transfer the view.
+ * A relay forwards queries if its transfer has failed, or if the peer has no serial. After a failure, the rounds still look for one that can transfer the view.
  */
 export class RelayClient {
   readonly #options: RelayClientOptions;
@@ -209,7 +209,7 @@ export class RelayClient {
     this.#reportContact(report, silence);
     const { serial, server, relay, lacksZone = false } = report;
     const slot = silence.failed.has(relay.geoTag) ? "retry" : "first";
-    if (silence.transfers.has(slot)) return;
+    if (serial === undefined || silence.transfers.has(slot)) return;
     silence.transfers.add(slot);
     const result = await transfer
       .syncRelayed({ origin: this.#origin, serial, server, lacksZone }, silence.tasks.signal)
@@ -246,13 +246,11 @@ export class RelayClient {
   }
 
   #reportContact(report: ReceivedReport, silence: Silence): void {
-    const { clock, deadlineMs, transfer, onContact } = this.#options;
+    const { clock, deadlineMs, onContact } = this.#options;
     const nowMs = clock.monotonicMs();
-    const { serial } = transfer.view;
-    // A lagging relay must not bring back a view that is older than the forwarded answers.
-    const reported = [report.serial, silence.forwarder?.serial ?? report.serial];
-    const isViewCurrent = serial !== undefined && !reported.some((each) => isNewerSerial(each, serial));
-    const isForwarding = !isViewCurrent && report.forwards && silence.failed.has(report.relay.geoTag);
+    const isViewCurrent = this.#isViewCurrent(report, silence.forwarder);
+    const cannotTransfer = report.serial === undefined || silence.failed.has(report.relay.geoTag);
+    const isForwarding = !isViewCurrent && report.forwards && cannotTransfer;
     if (isViewCurrent) silence.forwarder = undefined;
     else if (isForwarding) silence.forwarder = this.#nextForwarder(report, silence.forwarder);
     silence.laggingSinceMs = isViewCurrent ? undefined : (silence.laggingSinceMs ?? nowMs);
@@ -264,19 +262,33 @@ export class RelayClient {
     if (validForMs > 0) onContact({ via, validForMs, isViewCurrent, forwarder, source: sourceOf(report) });
   }
 
+  /** A lagging relay must not bring back a view that is older than the forwarded answers. */
+  #isViewCurrent(report: ReceivedReport, forwarder: Forwarder | undefined): boolean {
+    const { clock, transfer } = this.#options;
+    const { serial } = transfer.view;
+    if (serial === undefined || report.serial === undefined || isNewerSerial(report.serial, serial))
+      return false;
+    if (forwarder === undefined) return true;
+    if (forwarder.serial !== undefined) return !isNewerSerial(forwarder.serial, serial);
+    return forwarder.geoTag === report.relay.geoTag || forwarder.reachesUntilMs <= clock.monotonicMs();
+  }
+
   /** Keeps the forwarder in use until it no longer reaches the peer, and another does. */
   #nextForwarder(report: ReceivedReport, inUse: Forwarder | undefined): Forwarder {
     const { clock, heartbeatMs } = this.#options;
-    const { relay, server, key, sentAtMs, ageMs, restartMs } = report;
-    const serial = inUse && isNewerSerial(inUse.serial, report.serial) ? inUse.serial : report.serial;
+    const { relay, server, key, sentAtMs, ageMs, restartMs, notifiedMs = Infinity } = report;
+    const known = inUse?.serial;
+    const isLagging = known !== undefined && isNewerSerial(known, report.serial ?? known);
+    const serial = isLagging ? known : report.serial;
     const reachesUntilMs = restartMs > 0 ? -Infinity : sentAtMs - ageMs + freshIntervals * heartbeatMs;
     const nowMs = clock.monotonicMs();
     const isKept = inUse !== undefined && (inUse.reachesUntilMs > nowMs || reachesUntilMs <= nowMs);
     if (isKept && inUse.geoTag !== relay.geoTag) return inUse;
-    return { geoTag: relay.geoTag, server, origin: this.#origin, key, serial, reachesUntilMs };
+    const notifiedAtMs = nowMs - notifiedMs;
+    return { geoTag: relay.geoTag, server, origin: this.#origin, key, serial, notifiedAtMs, reachesUntilMs };
   }
 }
 
 function sourceOf({ serial, relay, server }: ReceivedReport): string {
-  return `serial ${serial} through ${relay.geoTag} at ${formatEndpoint(server)}`;
+  return `serial ${serial ?? "unknown"} through ${relay.geoTag} at ${formatEndpoint(server)}`;
 }

@@ -33,6 +33,19 @@ test("a report needs an SOA record at the relayed zone's origin and valid number
     assert.equal(reportIn({ ...response, ...changed }, origin), undefined);
 });
 
+test("a report without a serial has the time of the last NOTIFY instead of an SOA record", () => {
+  const withoutSerial = {
+    ...report,
+    serial: undefined,
+    notifiedMs: 70,
+    forwards: true,
+    lacksZone: true,
+  } as const;
+  const sections = reportSections(origin, withoutSerial);
+  assert.deepEqual(sections.answers, []);
+  assert.deepEqual(reportIn({ ...response, records: [], ...sections }, origin), withoutSerial);
+});
+
 test("the longest names of a long zone survive a relay, also after a serial reset", () => {
   const zone = `${`${"z".repeat(50)}.`.repeat(3)}${"y".repeat(40)}.example.com`;
   const hosts = [zone, `${"h".repeat(33)}.${zone}`, `${"h".repeat(34)}.${zone}`];

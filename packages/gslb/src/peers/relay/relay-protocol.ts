@@ -7,8 +7,10 @@ import type { ViewTransferContent } from "../transferred-view.ts";
 
 /** What a relay knows from its own, direct contact with a peer. */
 export interface RelayReport {
-  /** The peer's own serial, from the relay's last transfer or signed SOA query. */
-  readonly serial: number;
+  /** The peer's own serial, from the relay's last transfer or signed SOA query. `undefined` if the peer has not stored one. */
+  readonly serial: number | undefined;
+  /** Only without a serial: the time since the peer last notified the relay of a change. */
+  readonly notifiedMs?: number;
   /** The time since the peer last answered the relay. */
   readonly ageMs: number;
   /** How long the relay's failure detector tolerates silence from the peer. */
@@ -52,14 +54,20 @@ export function withOrigin(transfer: ViewTransferContent, origin: string): ViewT
 
 /**
  * Encodes a report as the response to an SOA query. An older version looks the name up in the load-balanced zone, where
- * tenants can create TXT records but no SOA, so they cannot forge a report.
+ * tenants cannot create an SOA or put a TXT record into the additional section, so they cannot forge a report.
  */
 export function reportSections(origin: string, report: RelayReport): Pick<Message, "answers" | "additional"> {
   const owner = { name: origin, class: 1, ttl: 0 };
-  const text = `"${report.lacksZone ? "polled-age" : "age"}=${Math.ceil(report.ageMs)}" "timeout=${Math.ceil(report.timeoutMs)}" "restart=${Math.floor(report.restartMs)}"`;
+  const strings = [
+    `${report.lacksZone ? "polled-age" : "age"}=${Math.ceil(report.ageMs)}`,
+    `timeout=${Math.ceil(report.timeoutMs)}`,
+    `restart=${Math.floor(report.restartMs)}`,
+    ...(report.forwards ? ["forwards=1"] : []),
+    ...(report.notifiedMs === undefined ? [] : [`notified=${Math.floor(report.notifiedMs)}`]),
+  ];
   return {
-    answers: [{ ...owner, type: "SOA", data: soaData(report.serial) }],
-    additional: [{ ...owner, type: "TXT", data: report.forwards ? `${text} "forwards=1"` : text }],
+    answers: report.serial === undefined ? [] : [{ ...owner, type: "SOA", data: soaData(report.serial) }],
+    additional: [{ ...owner, type: "TXT", data: strings.map((text) => `"${text}"`).join(" ") }],
   };
 }
 
@@ -75,9 +83,11 @@ export function reportIn(verdict: Verdict, origin: string): RelayReport | undefi
   const strings = stringsOf(dataOf(verdict.additional, "TXT"));
   const valueOf = (...keys: readonly string[]): number =>
     wholeNumber(strings.find((text) => keys.includes(text.split("=")[0]!))?.replace(/^.*?=/, ""));
-  const serial = wholeNumber(dataOf(verdict.records, "SOA").split(/\s+/)[2]);
+  const soa = dataOf(verdict.records, "SOA");
   const report = {
-    serial,
+    ...(soa === ""
+      ? { serial: undefined, notifiedMs: valueOf("notified") }
+      : { serial: wholeNumber(soa.split(/\s+/)[2]) }),
     ageMs: valueOf("age", "polled-age"),
     timeoutMs: valueOf("timeout"),
     restartMs: valueOf("restart"),

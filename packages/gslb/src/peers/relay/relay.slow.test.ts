@@ -171,7 +171,11 @@ test("relays do not delay the verdict on a dead cluster", async () => {
 
 const losses: Readonly<Record<string, (fleet: RelayFleet) => void>> = {
   "the peer dies": (fleet) => fleet.at("us").replica.node.pause(),
-  "the peer withholds its view": (fleet) => (fleet.at("us").replica.isViewReady = false),
+  "the peer withholds its view and its targets": (fleet) => {
+    fleet.at("us").replica.isViewReady = false;
+    fleet.at("us").replica.authority.lease!.renew(1);
+  },
+  "the peer answers SERVFAIL": (fleet) => (fleet.at("us").replica.isReady = false),
   "the relay dies": (fleet) => fleet.at("za").replica.node.pause(),
   "the relay loses the peer": (fleet) => fleet.simulation.partition("za", "us"),
   "the relay's lease expires": (fleet) => fleet.at("za").replica.authority.lease!.renew(1),
