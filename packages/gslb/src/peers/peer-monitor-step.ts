@@ -104,7 +104,7 @@ const graceEndings = {
  *     in either grace  watched      the last grace period ends, and the link is not        refresh, unless it is serving
  *     dead             watched      the peer answers a probe or any other query            refresh
  *     any              the same     heartbeat responses change their kind                  refresh
- *     any              the same     a heartbeat is answered after an outage or an error    resend SOA queries
+ *     any              the same     heartbeats get NOERROR or NXDOMAIN after anything else resend SOA queries
  *     any              the same     the peer is serving, but its view is not transferred   recheck, with backoff
  *
  * Heartbeats are unsigned and never supply targets, so a forged response can only delay a verdict until the next poll.
@@ -274,12 +274,12 @@ function pollThroughRelay(
   { atMs, reachability, isTransferred }: MonitorFacts,
 ): MonitorStep {
   const polledAtMs = step.state.polledWithoutSerialAtMs;
-  const refresh = (polledWithoutSerialAtMs?: number): MonitorStep =>
+  const refresh = (polledWithoutSerialAtMs: number | undefined): MonitorStep =>
     next(step, { forwardedPoll: undefined, polledWithoutSerialAtMs }, { do: "refresh" });
-  if (!isReachable(reachability)) return refresh();
+  if (!isReachable(reachability)) return refresh(undefined);
   if (serial === undefined)
     return isTransferred || notifiedAtMs > (polledAtMs ?? -Infinity) ? refresh(atMs) : step;
-  return polledAtMs === undefined ? pollSerial(step, serial, atMs) : refresh();
+  return polledAtMs === undefined ? pollSerial(step, serial, atMs) : refresh(undefined);
 }
 
 /** Polls each reported serial twice. A lagging replica of the peer can answer the first poll, and no NOTIFY reveals that. */

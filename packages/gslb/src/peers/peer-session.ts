@@ -188,12 +188,12 @@ export class PeerSession {
     return this.#monitor?.asRelay;
   }
 
-  /** See `PeerMonitor.relayReport`. */
+  /** See `PeerMonitor.relayReport`. A peer without a serial is reported only while it answers queries for hosts. */
   get relayReport(): RelayReport | undefined {
     const report = this.#monitor?.relayReport;
     if (report === undefined || report.serial !== undefined) return report;
-    // A peer that is starting or failing has no serial either, but does not answer for its hosts.
-    if (this.link.reachability !== "reachable") return undefined;
+    // A starting or failing peer has no serial either. A witness has no hosts, and so cannot tell the difference.
+    if (this.#options.views.linkOf(this.zone, this.geoTag)?.reachability !== "reachable") return undefined;
     return { ...report, notifiedMs: Math.min(this.#clock.monotonicMs() - this.#notifiedAtMs, maxNotifiedMs) };
   }
 

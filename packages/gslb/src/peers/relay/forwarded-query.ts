@@ -1,5 +1,6 @@
 import {
   isNewerSerial,
+  type Answered,
   type DnsClient,
   type DnsQueryOptions,
   type TsigKey,
@@ -79,11 +80,14 @@ export async function queryThrough(
     return { state: "unreachable", reason: `the query through ${geoTag} failed` };
   // A replica of the relay that runs 0.1.0 has looked the name up in its own zone.
   if (verdict.authoritative) return "declined";
-  // A lagging replica of the relay can report the serial of the transferred view, which must not come back into use.
-  const isLagging = serial !== undefined && isNewerSerial(serial, serialIn(verdict) ?? serial);
-  const records = isLagging
-    ? verdict.records.map((soa) => ({ ...soa, data: soaData(serial) }))
-    : verdict.records;
+  const records = question.type === "SOA" ? soaRecords(verdict, serial) : verdict.records;
   // With the relay's address, the session would transfer the relay's own zone as the peer's.
   return { ...verdict, records, server: question.servers[0]! };
+}
+
+/** A lagging replica of the relay can report the serial of the transferred view, which must not come back into use. */
+function soaRecords(verdict: Answered, serial: number | undefined): Answered["records"] {
+  if (serial === undefined) return [];
+  const isLagging = isNewerSerial(serial, serialIn(verdict) ?? serial);
+  return isLagging ? verdict.records.map((soa) => ({ ...soa, data: soaData(serial) })) : verdict.records;
 }

@@ -68,6 +68,7 @@ interface Silence {
   forwarder?: Forwarder | undefined;
   /** Until when the reports so far show that the peer is alive. */
   validUntilMs: number;
+  ignoresSerialsUntilMs: number;
   /** When a relay first reported a serial that has not been transferred. */
   laggingSinceMs?: number | undefined;
   /** The relays whose last transfer failed. */
@@ -92,7 +93,8 @@ interface ReceivedReport extends RelayReport {
  * A round queries only the relay in use if that gave a fresh report in the last heartbeat interval, and otherwise `fanOut`
  * relays in rotation. Rounds overlap, so a dead relay costs one interval and not a timeout.
  *
- * A relay forwards queries if its transfer has failed, or if the peer has no serial. After a failure, the rounds still look for one that can transfer the view.
+ * A relay forwards queries if its transfer has failed, or if the peer has no serial. After a failed transfer, the rounds
+ * still look for one that can transfer the view.
  */
 export class RelayClient {
   readonly #options: RelayClientOptions;
@@ -128,6 +130,7 @@ export class RelayClient {
       tasks: tasks.child(),
       sinceMs,
       validUntilMs: 0,
+      ignoresSerialsUntilMs: -Infinity,
       failed: new Set(),
       transfers: new Set(),
     };
@@ -199,8 +202,20 @@ export class RelayClient {
       silence.current =
         isFresh && !silence.failed.has(geoTag) ? { geoTag, atMs: clock.monotonicMs() } : undefined;
     if (report !== undefined)
-      await this.#accept({ ...report, relay, server: verdict.server, key, sentAtMs }, silence);
+      await this.#accept(
+        { ...report, serial: this.#serialOf(report, silence), relay, server: verdict.server, key, sentAtMs },
+        silence,
+      );
     if (!isRecent) return "cannot help";
+  }
+
+  /** Ignores serials shortly after a report without one, because a lagging relay or replica still reports the outdated serial. */
+  #serialOf({ serial }: RelayReport, silence: Silence): number | undefined {
+    const { clock, heartbeatMs, deadlineMs } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (serial === undefined)
+      silence.ignoresSerialsUntilMs = nowMs + freshIntervals * heartbeatMs + deadlineMs;
+    return nowMs < silence.ignoresSerialsUntilMs ? undefined : serial;
   }
 
   async #accept(report: ReceivedReport, silence: Silence): Promise<void> {
@@ -246,9 +261,13 @@ export class RelayClient {
   }
 
   #reportContact(report: ReceivedReport, silence: Silence): void {
-    const { clock, deadlineMs, onContact } = this.#options;
+    const { clock, deadlineMs, transfer, onContact } = this.#options;
     const nowMs = clock.monotonicMs();
-    const isViewCurrent = this.#isViewCurrent(report, silence.forwarder);
+    const { serial } = transfer.view;
+    // A lagging relay must not bring back a view that is older than the forwarded answers.
+    const reported = [report.serial, silence.forwarder?.serial ?? report.serial];
+    const isViewCurrent =
+      serial !== undefined && reported.every((each) => each !== undefined && !isNewerSerial(each, serial));
     const cannotTransfer = report.serial === undefined || silence.failed.has(report.relay.geoTag);
     const isForwarding = !isViewCurrent && report.forwards && cannotTransfer;
     if (isViewCurrent) silence.forwarder = undefined;
@@ -260,17 +279,6 @@ export class RelayClient {
     const { current, forwarder } = silence;
     const via = current?.geoTag ?? report.relay.geoTag;
     if (validForMs > 0) onContact({ via, validForMs, isViewCurrent, forwarder, source: sourceOf(report) });
-  }
-
-  /** A lagging relay must not bring back a view that is older than the forwarded answers. */
-  #isViewCurrent(report: ReceivedReport, forwarder: Forwarder | undefined): boolean {
-    const { clock, transfer } = this.#options;
-    const { serial } = transfer.view;
-    if (serial === undefined || report.serial === undefined || isNewerSerial(report.serial, serial))
-      return false;
-    if (forwarder === undefined) return true;
-    if (forwarder.serial !== undefined) return !isNewerSerial(forwarder.serial, serial);
-    return forwarder.geoTag === report.relay.geoTag || forwarder.reachesUntilMs <= clock.monotonicMs();
   }
 
   /** Keeps the forwarder in use until it no longer reaches the peer, and another does. */
@@ -290,5 +298,5 @@ export class RelayClient {
 }
 
 function sourceOf({ serial, relay, server }: ReceivedReport): string {
-  return `serial ${serial ?? "unknown"} through ${relay.geoTag} at ${formatEndpoint(server)}`;
+  return `${serial === undefined ? "no serial," : `serial ${serial}`} through ${relay.geoTag} at ${formatEndpoint(server)}`;
 }

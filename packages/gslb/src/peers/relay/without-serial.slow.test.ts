@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RelayFleet } from "../../testdata/relay-fleet.ts";
+import { appHost, RelayFleet } from "../../testdata/relay-fleet.ts";
 
 // us cannot store a new serial, so it answers SERVFAIL for its _localtargets zone, and still answers for its hosts.
 
@@ -31,7 +31,7 @@ for (const relays of [["za"], ["za", "cz"]])
           await fleet.advance(11_000);
         }
         replica.isViewReady = true;
-        await fleet.advance(3_000);
+        await fleet.advance(5_000);
         assert.equal(fleet.session("eu", "us").contact.mode, "copy");
         fleet.simulation.heal();
         await fleet.advance(5_000);
@@ -56,7 +56,7 @@ test("the transferred view is used again if the peer returns to its previous ser
   const fleet = await withoutSerial();
   const changes = fleet.watch("eu", "us");
   fleet.at("us").replica.isViewReady = true;
-  await fleet.advance(2_000);
+  await fleet.advance(5_000);
   assert.deepEqual([changes, fleet.session("eu", "us").contact.mode], [[], "copy"]);
 });
 
@@ -95,4 +95,33 @@ test("a peer that comes back without a serial returns through the relay, with it
   fleet.simulation.heal("za", "us");
   await fleet.advance(6_000);
   assert.deepEqual(changes, ["unreachable 192.0.2.2", "fresh 192.0.2.20"]);
+});
+
+test("a lagging replica of the relay does not bring back the transferred view", async (t) => {
+  const fleet = await RelayFleet.open(three);
+  fleet.simulation.partition("eu", "us");
+  await fleet.advance(5_000);
+  const atRelay = fleet.session("za", "us");
+  const outdated = atRelay.relayReport;
+  const changes = fleet.watch("eu", "us");
+  fleet.at("us").replica.isViewReady = false;
+  publish(fleet, ["192.0.2.20"]);
+  await fleet.advance(1_200);
+  const lagging = t.mock.getter(atRelay, "relayReport", () => outdated);
+  fleet.session("eu", "us").handleNotify();
+  await fleet.advance(2_000);
+  lagging.mock.restore();
+  await fleet.advance(5_000);
+  assert.deepEqual(changes, ["fresh 192.0.2.20"]);
+});
+
+test("a relay without hosts does not report a failing peer", async () => {
+  const fleet = await RelayFleet.open(three);
+  fleet.at("za").peers.removeHost(appHost);
+  fleet.simulation.partition("eu", "us");
+  await fleet.advance(5_000);
+  fleet.at("us").replica.isReady = false;
+  await fleet.advance(3_000);
+  assert.equal(fleet.session("za", "us").relayReport, undefined);
+  assert.equal(fleet.session("eu", "us").heartbeat?.status, "dead");
 });
