@@ -20,6 +20,38 @@ test("a follower keeps nothing of a host that was deleted before the leader stor
   assert.equal(store.isOverruled("host", "app.example.com"), false);
 });
 
+for (const [when, act, phase] of [
+  ["not at once", "nothing", "failed"],
+  ["after its own informers have had time to catch up", "wait", "steady"],
+  ["when it is elected", "elect", "steady"],
+] as const)
+  test(`a follower adopts a host's entry that the leader changed first ${when}`, async (t) => {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "follower", addresses: [] });
+    const leadership = Object.assign(new EventEmitter(), { isLeading: false });
+    const options = { client: new FakeObjects().client, namespace: "k8gb", leadership };
+    const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);
+    const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
+    void store.run(new AbortController().signal);
+    const key = "host/app.example.com";
+    for (const stored of ["failed", "steady"]) {
+      const content = JSON.stringify({ format: 1, entries: { [key]: { own: { phase: stored }, event: 0 } } });
+      const name = `meridian-standing-${textHash(key) % 16}`;
+      deliver(run.mock.calls[0]!.this as ConfigMapWatcher, { name, resourceVersion: stored }, content);
+    }
+    await simulation.run({ untilMs: act === "wait" ? 600 : 400 });
+    if (act === "elect") leadership.emit("elected");
+    else store.followLeader();
+    assert.equal(store.get("host", "app.example.com")?.own.phase, phase);
+  });
+
+/** Makes a watcher report one ConfigMap. */
+function deliver(watcher: ConfigMapWatcher, metadata: ConfigMap["metadata"], content: string): void {
+  Object.defineProperty(watcher, "metadata", { value: [metadata], configurable: true });
+  watcher.get = () => ({ data: { "standing.json": content } }) as unknown as ConfigMap;
+  watcher.emit("change");
+}
+
 /** Fills one ConfigMap with 200 large hosts, and then adds a small one. */
 function overfilled(isLeading: boolean) {
   const simulation = new Simulation({ seed: 1 });
@@ -56,22 +88,17 @@ test("a full ConfigMap omits its largest hosts, and a follower keeps its own ent
   const follower = overfilled(false).store;
   const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
   void follower.run(new AbortController().signal);
-  const deliver = (content: string, resourceVersion: string) => {
+  const hostsAfter = (content: string, resourceVersion: string) => {
     const watcher = run.mock.calls[0]!.this as ConfigMapWatcher;
-    Object.defineProperty(watcher, "metadata", {
-      value: [{ name: "meridian-standing-0", resourceVersion }],
-      configurable: true,
-    });
-    watcher.get = () => ({ data: { "standing.json": content } }) as unknown as ConfigMap;
-    watcher.emit("change");
+    deliver(watcher, { name: "meridian-standing-0", resourceVersion }, content);
     follower.followLeader();
     return follower.names("host").length;
   };
   // The follower has not seen the loss of the peers yet, so its own entries would all fit.
   for (const host of large) follower.set("host", host, { own: {}, event: 0 });
-  assert.equal(deliver(text, "1"), 201);
-  assert.equal(deliver('{"format":1,"entries":{},"isFull":true}', "2"), 201);
-  assert.equal(deliver('{"format":1,"entries":{}}', "3"), 0);
+  assert.equal(hostsAfter(text, "1"), 201);
+  assert.equal(hostsAfter('{"format":1,"entries":{},"isFull":true}', "2"), 201);
+  assert.equal(hostsAfter('{"format":1,"entries":{}}', "3"), 0);
 });
 
 test("hosts with equal entries share one parsed value", () => {

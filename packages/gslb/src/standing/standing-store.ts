@@ -34,6 +34,8 @@ interface Shard {
   hasWarned?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
+  /** When each host's entry that the leader has changed before this replica is due to be adopted, in monotonic milliseconds. */
+  readonly adoptAtMs: Map<string, number>;
   /** The keys for which `isOverruled` holds. */
   readonly overruled: Set<string>;
 }
@@ -44,6 +46,11 @@ const contentKey = "standing.json";
 const shardCount = 16;
 /** A leader that is alive has stored the same change by then, unless it saw none. */
 const leaderLagMs = 2_000;
+/**
+ * How far this replica's informers may lag behind the leader's. If it adopted a host's recovery before it saw the host healthy, it would
+ * publish a failure and a new wait, which can end another cluster's failback delay.
+ */
+const informerLagMs = 500;
 /** A leader that has not renewed its Lease for this long has stepped down. */
 const leaderLostMs = 10_000;
 
@@ -82,8 +89,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     });
     this.#watcher.on("change", () => this.#read());
     options.leadership.on("elected", () => {
-      for (const [name, { unsavedSinceMs }] of this.#shards)
-        if (unsavedSinceMs.size > 0) this.#writer.enqueue(name);
+      for (const [name, shard] of this.#shards) {
+        this.#adoptDue(shard, Infinity);
+        if (shard.unsavedSinceMs.size > 0) this.#writer.enqueue(name);
+      }
     });
   }
 
@@ -143,11 +152,12 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     this.#shard(shardName(`${kind}/${name}`)).isForced = true;
   }
 
-  /** Undoes the changes that the leader has had time to make too. Call it periodically. */
+  /** Adopts the leader's changes that are due, and undoes those that the leader has had time to make too. Call it periodically. */
   followLeader(): void {
     const seenAtMs = this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity;
     const isLeaderLost = seenAtMs < this.#runtime.clock.monotonicMs() - leaderLostMs;
     for (const shard of this.#shards.values()) {
+      this.#adoptDue(shard, this.#runtime.clock.monotonicMs());
       for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
         if (sinceMs >= seenAtMs - leaderLagMs || mayBeOmitted(shard, key)) continue;
         // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
@@ -207,14 +217,24 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
       if (before.get(key) === shard.stored.get(key)) continue;
       shard.overruled.delete(key);
-      if (mayBeOmitted(shard, key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+      const nowMs = this.#runtime.clock.monotonicMs();
+      const isBehind = this.#isLoaded && key.startsWith("host/") && !shard.unsavedSinceMs.has(key);
+      if (mayBeOmitted(shard, key)) {
+        shard.unsavedSinceMs.set(key, nowMs);
+        shard.adoptAtMs.delete(key);
+      } else if (isBehind) shard.adoptAtMs.getOrInsert(key, nowMs + informerLagMs);
       else this.#adopt(shard, key);
     }
+  }
+
+  #adoptDue(shard: Shard, nowMs: number): void {
+    for (const [key, atMs] of shard.adoptAtMs) if (atMs <= nowMs) this.#adopt(shard, key);
   }
 
   #adopt(shard: Shard, key: string): void {
     const { entries, stored, unsavedSinceMs } = shard;
     unsavedSinceMs.delete(key);
+    shard.adoptAtMs.delete(key);
     if (entries.get(key) === stored.get(key)) return;
     setEntry(shard, key, stored.get(key));
     this.#emitAdopt(key);
@@ -230,6 +250,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const shard = this.#shard(name);
     if (!leadership.isLeading && shard.isForced !== true) return;
     shard.isForced = false;
+    this.#adoptDue(shard, Infinity);
     const written = new Map(shard.entries);
     const omitted = omittedKeys(shard);
     for (const key of omitted) written.delete(key);
@@ -264,6 +285,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       parsed: new Map(),
       stored: new Map(),
       unsavedSinceMs: new Map(),
+      adoptAtMs: new Map(),
       overruled: new Set(),
     };
     this.#shards.set(name, shard);

@@ -11,9 +11,10 @@ const ordered = { ...manual, "meridian/failover-order": "eu,us,za" };
 const addresses = { eu: "192.0.2.1", us: "192.0.2.2", za: "192.0.2.3" };
 type Tag = keyof typeof addresses;
 
-async function expect(fleet: DrainTestFleet, answer: string, message?: string): Promise<void> {
+async function expect(fleet: DrainTestFleet, answer: string, context = ""): Promise<void> {
   await fleet.pass(5000);
-  assert.deepEqual(await fleet.answersDuring("main", () => fleet.pass(10_000)), [answer], message);
+  const answers = await fleet.answersDuring("main", () => fleet.pass(10_000));
+  assert.deepEqual({ context, answers }, { context, answers: [answer] });
 }
 
 async function failAndRecover(fleet: DrainTestFleet, tag: Tag): Promise<void> {
@@ -36,6 +37,8 @@ async function recreate(
   await fleet.pass(absentMs);
   for (const tag of tags) {
     await fleet.setReady(tag, "main", isReady);
+    // Watches of different kinds are not ordered, so a replica could otherwise see the Gslb with the previous endpoints.
+    if (!isReady) await fleet.pass(100);
     const strategy = { type: "failover", primaryGeoTag: "eu" };
     const annotations = { ...manual, "k8gb.io/exposed-ip-addresses": addresses[tag] };
     await fleet.complete(createGslb(fleet.clusters.get(tag)!.client, "main", { strategy, annotations }));
