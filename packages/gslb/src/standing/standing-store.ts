@@ -34,7 +34,7 @@ interface Shard {
   hasWarned?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
-  /** When each host's entry that the leader has changed before this replica is due to be adopted, in monotonic milliseconds. */
+  /** For hosts that the leader has changed first: when this replica adopts the stored entry, in monotonic milliseconds. */
   readonly adoptAtMs: Map<string, number>;
   /** The keys for which `isOverruled` holds. */
   readonly overruled: Set<string>;
@@ -152,7 +152,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     this.#shard(shardName(`${kind}/${name}`)).isForced = true;
   }
 
-  /** Adopts the leader's changes that are due, and undoes those that the leader has had time to make too. Call it periodically. */
+  /** Adopts the leader's changes that are due, and undoes this replica's own if the leader has not made them in time. Call it periodically. */
   followLeader(): void {
     const seenAtMs = this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity;
     const isLeaderLost = seenAtMs < this.#runtime.clock.monotonicMs() - leaderLostMs;
