@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { EventEmitter } from "node:events";
 import type { ConfigMap } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
+import type { Standing } from "../decide/traffic/standing.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { textHash } from "../text/text-hash.ts";
 import { StandingStore, type StandingStoreOptions } from "./standing-store.ts";
@@ -20,30 +21,80 @@ test("a follower keeps nothing of a host that was deleted before the leader stor
   assert.equal(store.isOverruled("host", "app.example.com"), false);
 });
 
-for (const [when, act, phase] of [
-  ["not at once", "nothing", "failed"],
-  ["after its own informers have had time to catch up", "wait", "steady"],
-  ["when it is elected", "elect", "steady"],
-] as const)
-  test(`a follower adopts a host's entry that the leader changed first ${when}`, async (t) => {
-    const simulation = new Simulation({ seed: 1 });
-    const { runtime } = simulation.node({ name: "follower", addresses: [] });
-    const leadership = Object.assign(new EventEmitter(), { isLeading: false });
-    const options = { client: new FakeObjects().client, namespace: "k8gb", leadership };
-    const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);
-    const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
-    void store.run(new AbortController().signal);
-    const key = "host/app.example.com";
-    for (const stored of ["failed", "steady"]) {
-      const content = JSON.stringify({ format: 1, entries: { [key]: { own: { phase: stored }, event: 0 } } });
-      const name = `meridian-standing-${textHash(key) % 16}`;
-      deliver(run.mock.calls[0]!.this as ConfigMapWatcher, { name, resourceVersion: stored }, content);
-    }
-    await simulation.run({ untilMs: act === "wait" ? 600 : 400 });
-    if (act === "elect") leadership.emit("elected");
-    else store.followLeader();
-    assert.equal(store.get("host", "app.example.com")?.own.phase, phase);
-  });
+/** A follower that has loaded one host as failed. */
+function following(t: TestContext) {
+  const host = "app.example.com";
+  const simulation = new Simulation({ seed: 1 });
+  const { runtime } = simulation.node({ name: "follower", addresses: [] });
+  const leadership = Object.assign(new EventEmitter(), { isLeading: false, otherLeaderSeenAtMs: -Infinity });
+  const options = { client: new FakeObjects().client, namespace: "k8gb", leadership };
+  const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);
+  const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
+  void store.run(new AbortController().signal);
+  const leaderStores = (phase: string, event = 0) => {
+    const content = JSON.stringify({ format: 1, entries: { [`host/${host}`]: { own: { phase }, event } } });
+    const name = `meridian-standing-${textHash(`host/${host}`) % 16}`;
+    deliver(run.mock.calls[0]!.this as ConfigMapWatcher, { name, resourceVersion: content }, content);
+  };
+  leaderStores("failed");
+  return {
+    leadership,
+    leaderStores,
+    sets: (phase: Standing["phase"], event = 0) => store.set("host", host, { own: { phase }, event }),
+    async entryAfter(ms: number, { isLeaderAlive = true } = {}) {
+      await simulation.run({ untilMs: simulation.nowMs + ms });
+      if (isLeaderAlive) leadership.otherLeaderSeenAtMs = runtime.clock.monotonicMs();
+      store.followLeader();
+      const { own, event } = store.get("host", host)!;
+      return `${own.phase} ${event}`;
+    },
+  };
+}
+
+test("a follower adopts a new phase once its own informers have had time to catch up", async (t) => {
+  const { leaderStores, entryAfter } = following(t);
+  leaderStores("steady");
+  assert.deepEqual([await entryAfter(400), await entryAfter(200)], ["failed 0", "steady 0"]);
+});
+
+test("a follower adopts a new phase when it is elected", async (t) => {
+  const { leaderStores, leadership, entryAfter } = following(t);
+  leaderStores("steady");
+  leadership.emit("elected");
+  assert.equal(await entryAfter(0), "steady 0");
+});
+
+test("a follower adopts an entry with its own phase at once", async (t) => {
+  const { leaderStores, entryAfter } = following(t);
+  leaderStores("failed", 1);
+  assert.equal(await entryAfter(0), "failed 1");
+});
+
+test("a follower waits for its informers although it has changed the entry itself", async (t) => {
+  const { leaderStores, sets, entryAfter } = following(t);
+  sets("failed", 1);
+  assert.equal(await entryAfter(1_900), "failed 1");
+  leaderStores("steady", 1);
+  assert.deepEqual([await entryAfter(400), await entryAfter(200)], ["failed 1", "steady 1"]);
+});
+
+test("a follower's wait starts again with each change by the leader", async (t) => {
+  const { leaderStores, entryAfter } = following(t);
+  leaderStores("waiting");
+  assert.equal(await entryAfter(490), "failed 0");
+  leaderStores("steady");
+  assert.deepEqual([await entryAfter(400), await entryAfter(200)], ["failed 0", "steady 0"]);
+});
+
+test("a follower that has caught up keeps its later changes after the leader has crashed", async (t) => {
+  const { leaderStores, sets, entryAfter } = following(t);
+  leaderStores("steady", 1);
+  sets("steady");
+  assert.equal(await entryAfter(0), "steady 1");
+  sets("failed", 1);
+  sets("waiting", 1);
+  assert.equal(await entryAfter(5_000, { isLeaderAlive: false }), "waiting 1");
+});
 
 /** Makes a watcher report one ConfigMap. */
 function deliver(watcher: ConfigMapWatcher, metadata: ConfigMap["metadata"], content: string): void {

@@ -34,7 +34,7 @@ interface Shard {
   hasWarned?: boolean;
   /** When each entry that may differ from the stored one first did, in monotonic milliseconds. */
   readonly unsavedSinceMs: Map<string, number>;
-  /** For hosts that the leader has changed first: when this replica adopts the stored entry, in monotonic milliseconds. */
+  /** For hosts whose stored phase this replica has not reached: when it adopts the entry anyway, in monotonic milliseconds. */
   readonly adoptAtMs: Map<string, number>;
   /** The keys for which `isOverruled` holds. */
   readonly overruled: Set<string>;
@@ -141,6 +141,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     // Otherwise the keys of deleted hosts would accumulate while writes fail.
     if (text === undefined && !shard.stored.has(key)) unsavedSinceMs.delete(key);
     else if (!unsavedSinceMs.has(key)) unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+    if (shard.adoptAtMs.has(key) && !phasesDiffer(shard, key)) this.#adopt(shard, key);
     this.#writer.enqueue(shardName(key));
   }
 
@@ -159,7 +160,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     for (const shard of this.#shards.values()) {
       this.#adoptDue(shard, this.#runtime.clock.monotonicMs());
       for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
-        if (sinceMs >= seenAtMs - leaderLagMs || mayBeOmitted(shard, key)) continue;
+        if (sinceMs >= seenAtMs - leaderLagMs || mayBeOmitted(shard, key) || shard.adoptAtMs.has(key))
+          continue;
         // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
         if (shard.stored.has(key)) shard.overruled.add(key);
         this.#adopt(shard, key);
@@ -218,11 +220,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       if (before.get(key) === shard.stored.get(key)) continue;
       shard.overruled.delete(key);
       const nowMs = this.#runtime.clock.monotonicMs();
-      const isBehind = this.#isLoaded && key.startsWith("host/") && !shard.unsavedSinceMs.has(key);
       if (mayBeOmitted(shard, key)) {
         shard.unsavedSinceMs.set(key, nowMs);
         shard.adoptAtMs.delete(key);
-      } else if (isBehind) shard.adoptAtMs.getOrInsert(key, nowMs + informerLagMs);
+      } else if (this.#isLoaded && phasesDiffer(shard, key)) shard.adoptAtMs.set(key, nowMs + informerLagMs);
       else this.#adopt(shard, key);
     }
   }
@@ -318,4 +319,13 @@ function omittedKeys({ entries }: Shard): readonly string[] {
 /** A host that a full ConfigMap lacks has not necessarily been deleted, so each replica keeps its own entry. */
 function mayBeOmitted({ isFull = false, stored, entries }: Shard, key: string): boolean {
   return isFull && key.startsWith("host/") && entries.has(key) && !stored.has(key);
+}
+
+/** Whether this replica and the stored entry disagree about this cluster's phase for a host. */
+function phasesDiffer({ entries, stored }: Shard, key: string): boolean {
+  if (!key.startsWith("host/") || entries.get(key) === stored.get(key)) return false;
+  // The stored entry has not been validated.
+  const phaseIn = (text = "null"): unknown =>
+    (JSON.parse(text) as Partial<StoredKinds["host"]> | null)?.own?.phase;
+  return phaseIn(entries.get(key)) !== phaseIn(stored.get(key));
 }
