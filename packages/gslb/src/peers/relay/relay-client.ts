@@ -68,6 +68,7 @@ interface Silence {
   forwarder?: Forwarder | undefined;
   /** Until when the reports so far show that the peer is alive. */
   validUntilMs: number;
+  /** Extended by each report without a serial, because a lagging relay or replica still reports the outdated one. */
   ignoresSerialsUntilMs: number;
   /** When a relay first reported a serial that has not been transferred. */
   laggingSinceMs?: number | undefined;
@@ -201,28 +202,25 @@ export class RelayClient {
     if (geoTag === silence.current?.geoTag || !this.#hasFreshReport(silence))
       silence.current =
         isFresh && !silence.failed.has(geoTag) ? { geoTag, atMs: clock.monotonicMs() } : undefined;
-    if (report !== undefined)
-      await this.#accept(
-        { ...report, serial: this.#serialOf(report, silence), relay, server: verdict.server, key, sentAtMs },
-        silence,
-      );
+    if (report === undefined) return "cannot help";
+    if (report.serial === undefined)
+      silence.ignoresSerialsUntilMs = clock.monotonicMs() + freshIntervals * heartbeatMs + deadlineMs;
+    await this.#accept({ ...report, relay, server: verdict.server, key, sentAtMs }, silence);
     if (!isRecent) return "cannot help";
   }
 
-  /** Ignores serials shortly after a report without one, because a lagging relay or replica still reports the outdated serial. */
-  #serialOf({ serial }: RelayReport, silence: Silence): number | undefined {
-    const { clock, heartbeatMs, deadlineMs } = this.#options;
-    const nowMs = clock.monotonicMs();
-    if (serial === undefined)
-      silence.ignoresSerialsUntilMs = nowMs + freshIntervals * heartbeatMs + deadlineMs;
-    return nowMs < silence.ignoresSerialsUntilMs ? undefined : serial;
+  /** Removes the serial while serials are ignored. The report then counts as a NOTIFY, because the peer may have changed. */
+  #withoutIgnoredSerial(report: ReceivedReport, { ignoresSerialsUntilMs }: Silence): ReceivedReport {
+    const isIgnored =
+      report.serial !== undefined && this.#options.clock.monotonicMs() < ignoresSerialsUntilMs;
+    return isIgnored ? { ...report, serial: undefined, notifiedMs: 0 } : report;
   }
 
   async #accept(report: ReceivedReport, silence: Silence): Promise<void> {
     const { clock, deadlineMs, transfer, onViewChange } = this.#options;
     if (this.#validUntilMs(report, silence) <= clock.monotonicMs()) return;
     this.#reportContact(report, silence);
-    const { serial, server, relay, lacksZone = false } = report;
+    const { serial, server, relay, lacksZone = false } = this.#withoutIgnoredSerial(report, silence);
     const slot = silence.failed.has(relay.geoTag) ? "retry" : "first";
     if (serial === undefined || silence.transfers.has(slot)) return;
     silence.transfers.add(slot);
@@ -260,19 +258,23 @@ export class RelayClient {
     return heartbeatMs + Math.min(heardAtMs + toleranceMs, sentAtMs + confirmedMs);
   }
 
-  #reportContact(report: ReceivedReport, silence: Silence): void {
+  #reportContact(received: ReceivedReport, silence: Silence): void {
     const { clock, deadlineMs, transfer, onContact } = this.#options;
+    // The peer may have lost its serial during this report's transfer.
+    const report = this.#withoutIgnoredSerial(received, silence);
     const nowMs = clock.monotonicMs();
-    const { serial } = transfer.view;
+    const viewHas = (serial: number | undefined): boolean =>
+      serial !== undefined &&
+      transfer.view.serial !== undefined &&
+      !isNewerSerial(serial, transfer.view.serial);
     // A lagging relay must not bring back a view that is older than the forwarded answers.
-    const reported = [report.serial, silence.forwarder?.serial ?? report.serial];
-    const isViewCurrent =
-      serial !== undefined && reported.every((each) => each !== undefined && !isNewerSerial(each, serial));
+    const isViewCurrent = viewHas(report.serial) && viewHas(silence.forwarder?.serial ?? report.serial);
     const cannotTransfer = report.serial === undefined || silence.failed.has(report.relay.geoTag);
     const isForwarding = !isViewCurrent && report.forwards && cannotTransfer;
     if (isViewCurrent) silence.forwarder = undefined;
     else if (isForwarding) silence.forwarder = this.#nextForwarder(report, silence.forwarder);
-    silence.laggingSinceMs = isViewCurrent ? undefined : (silence.laggingSinceMs ?? nowMs);
+    const isLagging = !isViewCurrent && report.serial !== undefined;
+    silence.laggingSinceMs = isLagging ? (silence.laggingSinceMs ?? nowMs) : undefined;
     if (!isForwarding && nowMs - (silence.laggingSinceMs ?? nowMs) > maxLagTimeouts * deadlineMs) return;
     silence.validUntilMs = Math.max(silence.validUntilMs, this.#validUntilMs(report, silence));
     const validForMs = silence.validUntilMs - nowMs;

@@ -60,6 +60,51 @@ test("the transferred view is used again if the peer returns to its previous ser
   assert.deepEqual([changes, fleet.session("eu", "us").contact.mode], [[], "copy"]);
 });
 
+/** Delays the result of each of eu's transfers. */
+function slowTransfers(fleet: RelayFleet, delayMs: number): void {
+  const { transfers, replica } = fleet.at("eu");
+  const fetchZone = transfers.fetchZone.bind(transfers);
+  transfers.fetchZone = async (request) => {
+    const result = await fetchZone(request);
+    await replica.node.runtime.clock.sleep(delayMs);
+    return result;
+  };
+}
+
+test("a peer stays up during a slow transfer after it has long had no serial", async () => {
+  const fleet = await withoutSerial();
+  const changes = fleet.watch("eu", "us");
+  slowTransfers(fleet, 4_000);
+  publish(fleet, ["192.0.2.20"]);
+  await fleet.advance(10_000);
+  fleet.at("us").replica.isViewReady = true;
+  await fleet.advance(15_000);
+  assert.deepEqual([changes, fleet.session("eu", "us").contact.mode], [["fresh 192.0.2.20"], "copy"]);
+});
+
+test("a change that comes with the returning serial is polled while serials are still ignored", async () => {
+  const fleet = await withoutSerial();
+  fleet.at("us").replica.isViewReady = true;
+  await fleet.advance(600);
+  publish(fleet, ["192.0.2.20"]);
+  await fleet.advance(1_500);
+  assert.equal(fleet.seen("eu", "us"), "fresh 192.0.2.20");
+});
+
+test("a transfer that ends after the serial is lost does not bring back older targets", async () => {
+  const fleet = await RelayFleet.open(three);
+  fleet.simulation.partition("eu", "us");
+  await fleet.advance(5_000);
+  const changes = fleet.watch("eu", "us");
+  slowTransfers(fleet, 3_000);
+  publish(fleet, ["192.0.2.20"]);
+  await fleet.advance(1_000);
+  fleet.at("us").replica.isViewReady = false;
+  publish(fleet, ["192.0.2.21"]);
+  await fleet.advance(10_000);
+  assert.deepEqual(changes, ["fresh 192.0.2.21"]);
+});
+
 test("a peer without a serial is polled at the usual interval while it sends no NOTIFY", async (t) => {
   const fleet = await withoutSerial();
   const forward = t.mock.method(fleet.session("za", "us"), "forward");
