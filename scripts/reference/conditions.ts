@@ -30,7 +30,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "InvalidSpec",
         "False",
-        "A field of `spec.strategy` is invalid. The previous answers are kept, without targets known to be down.",
+        "A field of `spec.strategy` is invalid. The [last valid strategy](../guards.md#an-invalid-strategy) stays in effect.",
         "Correct the field that the message names.",
       ],
       [
@@ -228,8 +228,14 @@ const gslbConditions: readonly Condition[] = [
       [
         "WriteRefused",
         "False",
-        "The API server rejected the DNSEndpoint, or it has too many labels or annotations. The hosts are still answered; only the object is out of date. If the status is too large as well, its `healthyRecords` lists one address per host.",
+        "The API server rejected the DNSEndpoint, or it has too many labels or annotations. The hosts are still answered; only the object is out of date. If the status is too large as well, see `StatusTooLarge`.",
         "Check admission policies, quotas and RBAC permissions. If the request is too large, split the hosts across several Gslbs.",
+      ],
+      [
+        "StatusTooLarge",
+        "False",
+        "The status exceeds the API server's size limit. The hosts are still answered, but `healthyRecords` lists one address per host. If that is too large as well, the status lists no new hosts. After a restart at a full memory budget, unlisted hosts can be refused.",
+        "Split the hosts across several Gslbs.",
       ],
     ],
   },

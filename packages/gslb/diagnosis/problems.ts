@@ -278,5 +278,6 @@ function causeOf(reason: string, message: string): string {
   if (reason === "RecordRefused" && message.includes(fewerAddressesText)) return "TooManyAddresses";
   if (isMapTruncation(message)) return "LongMap";
   if (isCacheOmission(message)) return "NotCached";
+  if (reason === "StatusTooLarge") return "TooLarge";
   return reason === "WriteRefused" && isTooLarge(message) ? "TooLarge" : reason;
 }

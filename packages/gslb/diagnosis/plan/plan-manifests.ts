@@ -189,7 +189,7 @@ function answersOf(fleet: HostInFleet, { host, others, drains }: HostComparison,
   const anyPolicy = fleet.find(({ outlook }) => outlook?.policy)?.outlook?.policy;
   const answers = fleet.flatMap(({ facts, outlook }) => {
     const present = facts.host(host);
-    // An invalid spec keeps the previous answer, and a cluster without a Gslb follows its peers.
+    // An invalid spec keeps the previous strategy, and a cluster without a Gslb follows its peers.
     const policy = outlook?.policy ?? (outlook ? present?.policy : undefined) ?? anyPolicy ?? present?.policy;
     if (policy === undefined) return [];
     const decision = decide({

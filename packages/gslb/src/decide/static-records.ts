@@ -13,7 +13,12 @@ import { shortenMiddle } from "../text/short-text.ts";
 /** The record types that a Gslb writes for its hosts. */
 const answerTypes: ReadonlySet<string> = new Set(["A", "AAAA", "CNAME"]);
 /** The reasons of `Programmed` that are stored only after the Gslb has written its DNSEndpoint. */
-const writtenReasons: ReadonlySet<string> = new Set(["Programmed", "RecordRefused", "TooManyPeerAddresses"]);
+const writtenReasons: ReadonlySet<string> = new Set([
+  "Programmed",
+  "RecordRefused",
+  "TooManyPeerAddresses",
+  "StatusTooLarge",
+]);
 
 /**
  * The records that a user has written in the DNSEndpoint that a Gslb would adopt. Generated records, as in a restored backup,

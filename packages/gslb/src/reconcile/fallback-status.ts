@@ -1,9 +1,11 @@
 /* While its reference cannot be read, a Gslb serves the hosts in its status. These functions correct that status. */
 
+import { findCondition } from "@meridian/kube";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
-import type { Gslb } from "../resources/gslb.ts";
+import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { isLegacy, isMigrated, isMigrationRequested } from "../resources/legacy-gslb.ts";
+import { isTooLarge } from "../text/stored-messages.ts";
 
 /**
  * Gives a Gslb that a migration has just created the status of its predecessor.
@@ -15,6 +17,14 @@ export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefin
   if (legacy?.status === undefined || !isMigrationRequested(legacy) || isMigrated(legacy)) return gslb;
   const { conditions: _conditions, ...status } = legacy.status;
   return { ...gslb, status };
+}
+
+/** Prefers this replica's last planned status if the stored one may omit hosts because of its size. */
+export function withCompleteStatus(gslb: Gslb, planned: GslbStatus | undefined): Gslb {
+  const { reason, message } = findCondition(gslb.status?.conditions, "Programmed") ?? {};
+  const isIncomplete = reason === "StatusTooLarge" || (reason === "WriteRefused" && isTooLarge(message));
+  if (!isIncomplete || planned === undefined) return gslb;
+  return { ...gslb, status: { ...planned, conditions: gslb.status?.conditions ?? [] } };
 }
 
 /** Drops the hosts that were removed from `spec.ingress` while the generated Ingress is not cached. */

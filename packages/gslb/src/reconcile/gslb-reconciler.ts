@@ -25,10 +25,11 @@ import type { KeyTimers } from "../tasks/key-timers.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { areSameLists, finish, type Steps } from "../tasks/steps.ts";
 import type { DecodedObjects } from "./decoded-objects.ts";
-import { withInheritedStatus, withoutRemovedHosts } from "./fallback-status.ts";
+import { withCompleteStatus, withInheritedStatus, withoutRemovedHosts } from "./fallback-status.ts";
 import type { GslbControllerOptions } from "./gslb-controller-options.ts";
 import type { HostClaims } from "./host-claims.ts";
 import { HostReleases } from "./host-releases.ts";
+import { withLastValidStrategy, type GslbWithStrategy } from "./last-valid-strategy.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
 import type { ReconcileOrder } from "./reconcile-order.ts";
 import type { ReconcileScheduler } from "./reconcile-scheduler.ts";
@@ -65,7 +66,7 @@ const slotRetryMs = 1_000;
 const refusalRecheckMs = 30_000;
 
 /** If the Gslb exceeds the budget, `gslb.status` and `resolved` have only the hosts that it may keep. */
-interface AdmittedGslb extends ResolvedGslb {
+interface AdmittedGslb extends ResolvedGslb, GslbWithStrategy {
   readonly requested: ResolvedGslb;
   readonly overBudget: OverBudget | undefined;
 }
@@ -211,7 +212,12 @@ export class GslbReconciler {
   /** Checks the budget before any host is claimed, tracked or planned. Yields only for a large Gslb. */
   *#resolve(stored: Gslb, cost?: ResolutionCost): Steps<AdmittedGslb> {
     const { cache } = this.#options;
-    const current = withInheritedStatus(stored, () => cache.legacyGslbs?.get(objectKey(stored.metadata)));
+    const key = objectKey(stored.metadata);
+    const inherited = withInheritedStatus(stored, () => cache.legacyGslbs?.get(key));
+    const { gslb: current, strategyProblems } = withLastValidStrategy(
+      withCompleteStatus(inherited, this.#latest(stored)?.plan.status),
+      () => cache.endpoints.lister.get(key),
+    );
     const resolved = this.#parts.slices.isRunning
       ? yield* resolveInSteps(current, cache, cost)
       : this.#resolveAtStartup(current);
@@ -220,7 +226,12 @@ export class GslbReconciler {
     const isSliced = this.#parts.slicing.isSliced(serversOf(gslb, requested.resolved).length);
     if (isSliced) yield;
     const overBudget = this.#checkBudget(requested);
-    const admitted = { ...(overBudget?.limit(requested) ?? requested), requested, overBudget };
+    const admitted = {
+      ...(overBudget?.limit(requested) ?? requested),
+      requested,
+      overBudget,
+      strategyProblems,
+    };
     if (isSliced) yield;
     return admitted;
   }
@@ -300,7 +311,8 @@ export class GslbReconciler {
   }
 
   /** Returns `undefined` if the Gslb must be reconciled again first, as when its reference waits for an informer. */
-  #snapshot({ gslb, resolved, requested, overBudget }: AdmittedGslb): GslbSnapshot | undefined {
+  #snapshot(admitted: AdmittedGslb): GslbSnapshot | undefined {
+    const { gslb, resolved, requested, overBudget, strategyProblems } = admitted;
     const { ingresses, claims, plans, writer, controller } = this.#parts;
     const key = objectKey(gslb.metadata);
     const reference = ingresses.rejection(key) ?? resolved.outcome;
@@ -309,9 +321,11 @@ export class GslbReconciler {
     const state = {
       reference,
       claims,
+      strategyProblems,
       stored: this.#currentRecords(gslb),
       previousExposed: plans.get(key)?.exposed,
       endpointRefusal: writer.rejection(key),
+      isStatusTooLarge: writer.isStatusTooLarge(key),
     };
     const snapshot = this.#options.snapshots.build({ gslb, resolved: requested.resolved }, state);
     if (resolved.reads.size > readCount) this.#indexDependencies(gslb, resolved);

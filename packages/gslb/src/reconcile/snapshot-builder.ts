@@ -61,7 +61,10 @@ export interface ResolvedGslb {
 }
 
 /** The parts of a snapshot that come from the controller's own state. */
-interface ControllerState extends Pick<GslbSnapshot, "reference" | "stored" | "endpointRefusal"> {
+interface ControllerState extends Pick<
+  GslbSnapshot,
+  "reference" | "stored" | "endpointRefusal" | "isStatusTooLarge" | "strategyProblems"
+> {
   readonly claims: Pick<HostClaims, "holder">;
   readonly previousExposed: ExposedOutcome | undefined;
 }
@@ -87,6 +90,7 @@ export class SnapshotBuilder {
     const facts = { reads: resolved.reads, exposed, lastKnown: lastAddresses(gslb.status) };
     return {
       gslb,
+      strategyProblems: state.strategyProblems,
       geoTag: sources.geoTag,
       geoTags: sources.geoTags(),
       isFleetOpen: sources.isFleetOpen ?? false,
@@ -111,6 +115,7 @@ export class SnapshotBuilder {
         problem === undefined ? undefined : { reason: "DNSEndpointNotOwned", message: problem },
       staticRecords: staticRecordsIn(endpoint, () => sources.cache.gslbs.lister.get(key)),
       endpointRefusal: state.endpointRefusal,
+      isStatusTooLarge: state.isStatusTooLarge,
       recordRefusals: sources.recordRefusals?.(key),
       aliasRefusals: sources.aliasRefusals?.(key),
       cipher: sources.cipher?.(),

@@ -13,6 +13,10 @@ export function isWriteRejected(error: unknown): error is StatusFailure {
   return isStatusError(error) && (rejectionCodes.includes(error.code) || isTooLarge(error.status.message));
 }
 
+export function isTooLargeWrite(error: unknown): boolean {
+  return isStatusError(error) && isTooLarge(error.status.message ?? error.message);
+}
+
 /** Whether a write failed because the object was changed or deleted after it was read. */
 export function isStaleWrite(error: unknown): boolean {
   return isConflict(error) || isNotFound(error);

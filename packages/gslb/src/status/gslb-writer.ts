@@ -11,12 +11,12 @@ import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { shortText } from "../text/short-text.ts";
-import { isTooLarge } from "../text/stored-messages.ts";
 import { desiredEndpoint, endpointProblem, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
-import { isWriteRejected } from "./api-errors.ts";
+import { isTooLargeWrite, isWriteRejected } from "./api-errors.ts";
+import { smallerStatuses } from "./smaller-statuses.ts";
 import { writeController, type WritingObservers } from "./write-controller.ts";
 
 export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
@@ -72,6 +72,7 @@ export class GslbWriter {
   readonly #lag = new CacheLag();
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
+  readonly #withLargeStatus = new Set<string>();
   #quietAtMs = 0;
   /** No worker waits before this time, because the starved plans are queued behind the others. */
   #catchUpUntilMs = 0;
@@ -104,6 +105,11 @@ export class GslbWriter {
     return this.#rejections.get(key);
   }
 
+  /** Whether the API server has rejected the Gslb's whole status for its size. */
+  isStatusTooLarge(key: string): boolean {
+    return this.#withLargeStatus.has(key);
+  }
+
   /** Queues a plan for writing, replacing any pending plan of the same Gslb. */
   write(planned: PlannedGslb, changes: PlanChanges): void {
     const key = objectKey(planned.gslb.metadata);
@@ -129,6 +135,7 @@ export class GslbWriter {
   forget(key: string): void {
     this.#pending.delete(key);
     this.#rejections.delete(key);
+    this.#withLargeStatus.delete(key);
     this.#lag.caughtUp(key);
     this.#client.forget(key);
     this.#endpoints.forget(key);
@@ -153,8 +160,8 @@ export class GslbWriter {
     const clock = backgroundClock(this.#runtime.clock);
     const { dueMs = 0, changedAtMs = Infinity } = this.#pending.get(key) ?? {};
     const latestMs = clock.monotonicMs() + trickleMs;
-    if (clock.monotonicMs() >= changedAtMs + starvedMs && !this.#rejections.has(key))
-      this.#catchUpUntilMs = latestMs;
+    const isRejected = this.#rejections.has(key) || this.#withLargeStatus.has(key);
+    if (clock.monotonicMs() >= changedAtMs + starvedMs && !isRejected) this.#catchUpUntilMs = latestMs;
     const remainingMs = (): number => {
       const nowMs = clock.monotonicMs();
       if (this.#isDraining || nowMs < this.#catchUpUntilMs) return 0;
@@ -180,11 +187,37 @@ export class GslbWriter {
   }
 
   /** Writes a plan's status and records pending events. @returns false if the Gslb was changed or deleted meanwhile */
-  async #writeStatus(gslb: Gslb, { status }: GslbPlan, signal: AbortSignal): Promise<boolean> {
-    const isWritten = await this.#client.writeStatus(gslb, status, signal);
+  async #writeStatus(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<boolean> {
+    const key = objectKey(gslb.metadata);
+    try {
+      const isWritten = await this.#client.writeStatus(gslb, plan.status, signal);
+      if (isWritten && this.#withLargeStatus.delete(key)) this.#options.onRejectionChange(key);
+      this.#recordNotes(gslb);
+      return isWritten;
+    } catch (error) {
+      if (!isTooLargeWrite(error)) throw error;
+      if (!this.#withLargeStatus.has(key)) {
+        this.#withLargeStatus.add(key);
+        this.#options.onRejectionChange(key);
+      }
+      if (reportsProblem(plan)) await this.#writeSmallerStatus(gslb, plan, signal);
+      throw error;
+    }
+  }
+
+  async #writeSmallerStatus(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<void> {
+    for (const status of smallerStatuses(plan.status, gslb.status))
+      try {
+        await this.#client.writeStatus(gslb, status, signal);
+        return this.#recordNotes(gslb);
+      } catch (error) {
+        if (!isTooLargeWrite(error)) throw error;
+      }
+  }
+
+  #recordNotes(gslb: Gslb): void {
     const notes = this.#pending.get(objectKey(gslb.metadata))?.notes.splice(0) ?? [];
     for (const note of notes) this.#options.events.record(gslb, note);
-    return isWritten;
   }
 
   async #writeEndpoint(gslb: Gslb, planned: PlannedGslb, signal: AbortSignal): Promise<void> {
@@ -212,8 +245,7 @@ export class GslbWriter {
       if (!this.#rejections.has(key)) {
         this.#rejections.set(key, shortText(error.status.message ?? error.message));
         this.#options.onRejectionChange(key);
-      } else if (findCondition(plan.status.conditions, "Programmed")?.status !== "True")
-        await this.#writeRejection(gslb, plan, signal);
+      } else if (reportsProblem(plan)) await this.#writeStatus(gslb, plan, signal);
       throw error;
     }
   }
@@ -226,20 +258,11 @@ export class GslbWriter {
     this.#options.events.record(gslb, { type: "Warning", reason: "DNSEndpointNotOwned", message });
     throw new Error(message);
   }
+}
 
-  /** The addresses that make a DNSEndpoint too large can do the same to the status, whose conditions must still be written. */
-  async #writeRejection(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<void> {
-    try {
-      await this.#writeStatus(gslb, plan, signal);
-    } catch (error) {
-      if (!isWriteRejected(error) || !isTooLarge(error.status.message ?? error.message)) throw error;
-      // Without any address, `meridian status` would report the hosts as unanswered.
-      const healthyRecords = Object.fromEntries(
-        Object.entries(plan.status.healthyRecords).map(([host, addresses]) => [host, addresses.slice(0, 1)]),
-      );
-      await this.#writeStatus(gslb, { ...plan, status: { ...plan.status, healthyRecords } }, signal);
-    }
-  }
+/** False for a plan that was made before its write was rejected. */
+function reportsProblem({ status }: GslbPlan): boolean {
+  return findCondition(status.conditions, "Programmed")?.status !== "True";
 }
 
 function isSameSpec(a: Gslb, b: Gslb): boolean {

@@ -301,6 +301,46 @@ test("a status that is too large is written with one address per host", async ()
   assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
 });
 
+for (const [kinds, reason] of [
+  [["Gslb"], "StatusTooLarge"],
+  [["Gslb", "DNSEndpoint"], "WriteRefused"],
+] as const)
+  test(`conditions and known hosts stay current while the ${kinds.join(" and ")} cannot hold all hosts`, async () => {
+    const { fleet, cluster, view, answer, setHosts } = await open();
+    const { client } = cluster();
+    const limited =
+      (write: typeof client.update) =>
+      (type: ResourceType, object: Gslb, options?: object): Promise<Gslb> =>
+        kinds.some((kind) => kind === type.kind) && JSON.stringify(object).includes("app20")
+          ? Promise.reject(internalError("etcdserver: request is too large"))
+          : write(type, object, options);
+    Object.assign(client, {
+      update: limited(client.update.bind(client)),
+      updateStatus: limited(client.updateStatus.bind(client)),
+    });
+    const stored = async () => {
+      await fleet.pass(35_000);
+      const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref("app")));
+      const reasons = ["Programmed", "Healthy"].map(
+        (type) => findCondition(status!.conditions, type)!.reason,
+      );
+      return [...reasons, status!.serviceHealth];
+    };
+
+    await setHosts("app", 30);
+    assert.deepEqual(await stored(), [reason, "Healthy", { [`app.${zone}`]: "Healthy" }]);
+    assert.deepEqual(answer("app29"), answer("app"));
+    const problem = (await view()).fleet().problems.find((each) => each.reason === reason);
+    assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
+
+    await fleet.complete(setBackendReady(client, "app", false));
+    assert.deepEqual(await stored(), [reason, "Unhealthy", { [`app.${zone}`]: "Unhealthy" }]);
+
+    await setHosts("app", 1);
+    const both = { [`app.${zone}`]: "Unhealthy", [`app0.${zone}`]: "Unhealthy" };
+    assert.deepEqual(await stored(), ["Programmed", "Unhealthy", both]);
+  });
+
 test("served hosts keep their last Services if new ones would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open();
   await setHosts("app", 50);

@@ -78,8 +78,9 @@ const conditions: readonly ((
 ];
 
 function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
-  if (policy.problems !== undefined) {
-    const problems = policy.problems.map((problem) => problem.message);
+  if (policy.problems !== undefined || snapshot.strategyProblems !== undefined) {
+    const problems = (policy.problems ?? snapshot.strategyProblems ?? []).map((problem) => problem.message);
+    if (policy.policy !== undefined) problems.push("the last valid strategy stays in effect");
     // The budget comes first, because it can remove hosts, and the message may be truncated.
     const message = joinMessages(
       snapshot.overBudget === undefined ? problems : [snapshot.overBudget, ...problems],
@@ -348,10 +349,19 @@ function programmed({ snapshot, records, endpointProblem, hosts }: ConditionFact
   const truncated = truncatedPeersMessage(hosts);
   if (truncated !== undefined)
     return outcome("Programmed", "False", { reason: "TooManyPeerAddresses", message: truncated });
+  const staleObjects =
+    snapshot.isStatusTooLarge === true
+      ? "the DNSEndpoint is out of date and the status is incomplete"
+      : "the DNSEndpoint is out of date";
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",
-      message: `${rejectedBy(snapshot.endpointRefusal)} rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
+      message: `${rejectedBy(snapshot.endpointRefusal)} rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but ${staleObjects}${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
+    });
+  if (snapshot.isStatusTooLarge === true && records !== undefined)
+    return outcome("Programmed", "False", {
+      reason: "StatusTooLarge",
+      message: `the status of ${hosts.length} hosts exceeds the API server's size limit, so it is incomplete; DNS answers are not affected; split the hosts across several Gslbs`,
     });
   return records === undefined
     ? outcome("Programmed", "False", {
