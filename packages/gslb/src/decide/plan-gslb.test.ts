@@ -377,6 +377,23 @@ test("an invalid spec does not hide that the Gslb exceeds the budget", () => {
   assert.match(`${reason}: ${message}`, /^InvalidSpec: 0 of 1 hosts are served; .*spec\.strategy\.type/);
 });
 
+test("the budget does not hide an invalid annotation", () => {
+  const annotations = { "meridian/failback-delay": "soon" };
+  const { status } = plan({ annotations, overBudget: "0 of 1 hosts are served" });
+  const { reason, message } = status.conditions!.find(({ type }) => type === "Accepted")!;
+  assert.match(`${reason}: ${message}`, /^OverBudget: 0 of 1 hosts are served; .*meridian\/failback-delay/);
+});
+
+test("a host without addresses points to the reference if that cannot be read", () => {
+  const stored = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [server(host)] };
+  const reference = { kind: "failed", reason: "KindUnreadable", message: "ignored", gone: false } as const;
+  const { status } = plan({ status: stored, reference, exposed: { source: "the referenced object" } });
+  assert.match(
+    status.conditions!.find(({ type }) => type === "Healthy")!.message,
+    /see the ResolvedRefs condition$/,
+  );
+});
+
 test('a host may be named "constructor"', () => {
   const { status } = plan({ servers: [server("constructor")], zones: ["constructor"] });
   assert.deepEqual(Object.keys(status.healthyRecords), ["constructor"]);

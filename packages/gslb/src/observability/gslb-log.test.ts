@@ -110,3 +110,15 @@ test("no further host is logged after 1,000 addresses", () => {
     [...Array(5).fill("Final target list"), "the targets of further hosts changed too"],
   );
 });
+
+test("a limit is logged once when its condition appears", () => {
+  const { log, lines } = logged();
+  const gslbs = new GslbLog(log, "eu");
+  const [fine, limited] = [plan(["eu"]), plan(["eu"], "TooManyRecords")];
+  gslbs.onReconciled("demo/a", planChanges(fine, limited));
+  gslbs.onReconciled("demo/a", planChanges(limited, limited));
+  gslbs.onReconciled("demo/a", planChanges(limited, fine));
+  assert.deepEqual(lines, [
+    ["warn", "a Gslb has a problem", { gslb: "demo/a", reason: "TooManyRecords", problem: "" }],
+  ]);
+});

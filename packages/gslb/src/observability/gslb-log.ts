@@ -8,6 +8,15 @@ import { rankOf } from "../policy/strategy-table.ts";
 /** Limits the bytes that one reconcile logs if hosts have many addresses. */
 const loggedTargetsMax = 1_000;
 
+/** The condition reasons that are logged when they appear. The memory budget logs its own refusals. */
+const loggedReasons: ReadonlySet<string> = new Set([
+  "InvalidSpec",
+  "TooManyRecords",
+  "ExposedAddressesUnresolved",
+  "RecordRefused",
+  "StatusTooLarge",
+]);
+
 /** Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged. */
 export class GslbLog {
   readonly #log: Logger;
@@ -25,6 +34,9 @@ export class GslbLog {
     const problem = complexityProblem(after);
     if (problem !== undefined && complexityProblem(before) === undefined)
       this.#log.warn("a Gslb's reference is too complex", { gslb: key, problem });
+    for (const { type, reason, message } of after.status.conditions ?? [])
+      if (loggedReasons.has(reason) && findCondition(before?.status.conditions, type)?.reason !== reason)
+        this.#log.warn("a Gslb has a problem", { gslb: key, reason, problem: message });
     const isOutsideZones = findCondition(after.status.conditions, "Accepted")?.reason === "HostOutsideZones";
     if (isOutsideZones && after.hosts.length === 0 && before?.hosts.length !== 0)
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {

@@ -87,8 +87,10 @@ function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFact
     );
     return outcome("Accepted", "False", { reason: "InvalidSpec", message });
   }
-  if (snapshot.overBudget !== undefined)
-    return outcome("Accepted", "False", { reason: "OverBudget", message: snapshot.overBudget });
+  if (snapshot.overBudget !== undefined) {
+    const message = joinMessages([snapshot.overBudget, ...(policy.ignored ?? [])]);
+    return outcome("Accepted", "False", { reason: "OverBudget", message });
+  }
   if (refused.length > 0) {
     const message = joinMessages([...(policy.ignored ?? []), ...refused.map((host) => host.message)]);
     return outcome("Accepted", "False", { reason: refused[0]!.reason, message });
@@ -201,7 +203,10 @@ function healthy({ snapshot, exposed, hosts, policy }: ConditionFacts): Conditio
     .slice(0, messagePartsMax)
     .map(({ host, cause = "no address" }) => `${host} has healthy backends but ${cause}`);
   const causes = exposed.flatMap(({ problem }) => problem ?? []);
-  const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
+  const defaultCause =
+    snapshot.reference.kind === "failed"
+      ? "the referenced object cannot be used; see the ResolvedRefs condition"
+      : `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
   if (lacking.some(({ cause }) => cause === undefined))
     unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
   if (unhealthy.length + unaddressed.length === 0)
