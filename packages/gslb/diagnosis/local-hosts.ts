@@ -13,7 +13,12 @@ import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
 import { hasStrategyLabel, type DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
-import { hostsIn, isCacheOmission, rejectedHostsIn } from "../src/text/stored-messages.ts";
+import {
+  hostsIn,
+  isCacheOmission,
+  outdatedEndpointText,
+  rejectedHostsIn,
+} from "../src/text/stored-messages.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
 
 /** What one cluster's Gslb and DNSEndpoint say about a host. */
@@ -76,7 +81,8 @@ export function localHosts(
   hasDecisions: boolean,
 ): LocalHosts {
   const programmed = findCondition(gslb?.status?.conditions ?? [], "Programmed");
-  const isEndpointOutdated = programmed?.reason === "WriteRefused";
+  const isEndpointOutdated =
+    programmed?.reason === "WriteRefused" || programmed?.message.includes(outdatedEndpointText) === true;
   const endpoint = isEndpointOutdated ? undefined : stored;
   const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
   const entries = endpoint?.spec?.endpoints ?? [];

@@ -1,6 +1,7 @@
-import { apiVersionOf, formatTime, ingressType, type ConfigMap } from "@meridian/kube";
+import { apiVersionOf, deepEqual, formatTime, ingressType, type ConfigMap } from "@meridian/kube";
 import * as v from "valibot";
 import { deletionGraceSecondsMax, readDeletionGrace } from "../decide/deletion-grace.ts";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { referenceTarget } from "../references/reference-target.ts";
@@ -98,6 +99,14 @@ export function graceRecordOf(gslb: Gslb, defaultSeconds: number): GraceRecord |
     hosts,
     graceSeconds,
   };
+}
+
+/** Replaces an invalid strategy with that of an earlier record, because a deletion also removes the decisions that have it. */
+export function withValidStrategy(record: GraceRecord, earlier: GraceRecord | undefined): GraceRecord {
+  const strategy = earlier?.uid === record.uid ? earlier.spec.strategy : undefined;
+  if (strategy === undefined || deepEqual(strategy, record.spec.strategy)) return record;
+  const isValid = parseGslbPolicy(deletedGslb({ ...record, hosts: [], deletedAt: 0 })).policy !== undefined;
+  return isValid ? record : { ...record, spec: { ...record.spec, strategy } };
 }
 
 /** When the grace period ends, in wall-clock milliseconds. It has no end while the Gslb exists. */

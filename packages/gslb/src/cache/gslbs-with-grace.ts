@@ -5,7 +5,7 @@ import type { Clock } from "@meridian/runtime";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import type { EffectiveGslbs } from "./effective-gslbs.ts";
-import { deletedGslb, graceEnd, graceRecordOf, type GraceRecord } from "./grace-record.ts";
+import { deletedGslb, graceEnd, graceRecordOf, withValidStrategy, type GraceRecord } from "./grace-record.ts";
 
 export interface GslbsWithGraceOptions {
   readonly existing: EffectiveGslbs;
@@ -105,6 +105,9 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
    */
   adopt(stored: GraceRecord, isStartup: boolean): void {
     const key = objectKey(stored);
+    const known = this.#records.get(key);
+    const repaired = known && withValidStrategy(known, stored);
+    if (repaired !== known) this.#set(key, repaired);
     // `#exists` comes last, because it may have to decode the Gslb.
     if ((stored.deletedAt === undefined && !isStartup) || this.#exists(key)) return;
     const own = this.#records.get(key) ?? stored;
@@ -119,7 +122,10 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
     const before = this.#records.get(key);
     if (record === undefined && before === undefined) return;
     const { deletedAt, isEnded } = before?.uid === record?.uid && !this.#exists(key) ? (before ?? {}) : {};
-    this.#set(key, record && { ...record, ...omitUndefined({ deletedAt, isEnded }) });
+    this.#set(
+      key,
+      record && { ...withValidStrategy(record, before), ...omitUndefined({ deletedAt, isEnded }) },
+    );
     this.#kept(key);
   }
 

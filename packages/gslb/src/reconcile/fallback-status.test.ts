@@ -1,19 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
+import { plan } from "../testdata/gslb-plans.ts";
 import { withCompleteStatus } from "./fallback-status.ts";
 
-const empty: GslbStatus = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [] };
+const refusal = { endpointRefusal: "etcdserver: request is too large" };
+const tooLarge = { isStatusTooLarge: true };
+const recordRefusals = [{ name: "a.example.com", message: "refused ".repeat(200) }];
 
-for (const [reason, message, hostCount] of [
-  ["StatusTooLarge", "", 1],
-  ["WriteRefused", "etcdserver: request is too large", 1],
-  ["WriteRefused", "denied by a policy", 0],
-  ["Programmed", "", 0],
+for (const [name, writes, overBudgetHosts, hostCount] of [
+  ["it is too large", tooLarge, 0, 1],
+  ["it and the DNSEndpoint are too large", { ...tooLarge, ...refusal }, 0, 1],
+  ["it is too large and reports another problem", { ...tooLarge, recordRefusals }, 0, 1],
+  ["the leader has refused hosts", tooLarge, 5, 0],
+  ["only the DNSEndpoint is too large", refusal, 0, 0],
 ] as const)
-  test(`planned hosts ${hostCount > 0 ? "count" : "do not count"} as served with ${reason} ${message}`, () => {
-    const conditions = [{ type: "Programmed", status: "False", reason, message, lastTransitionTime: "" }];
-    const gslb = { apiVersion: "", kind: "Gslb", metadata: {}, status: { ...empty, conditions } } as Gslb;
-    const { status } = withCompleteStatus(gslb, { ...empty, servers: [{ host: "app.example.com" }] });
-    assert.deepEqual([status?.servers?.length, status?.conditions], [hostCount, conditions]);
+  test(`planned hosts ${hostCount > 0 ? "replace" : "do not replace"} those in the stored status if ${name}`, () => {
+    const planned = plan({ writes }).status;
+    const stored: GslbStatus = { ...planned, servers: [], overBudgetHosts };
+    const gslb: Gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: {}, status: stored };
+    assert.equal(withCompleteStatus(gslb, planned).status?.servers?.length, hostCount);
   });

@@ -1,11 +1,10 @@
 /* While its reference cannot be read, a Gslb serves the hosts in its status. These functions correct that status. */
 
-import { findCondition } from "@meridian/kube";
 import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { isLegacy, isMigrated, isMigrationRequested } from "../resources/legacy-gslb.ts";
-import { isTooLarge } from "../text/stored-messages.ts";
+import { conditionSays, incompleteStatusText } from "../text/stored-messages.ts";
 
 /**
  * Gives a Gslb that a migration has just created the status of its predecessor.
@@ -19,11 +18,13 @@ export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefin
   return { ...gslb, status };
 }
 
-/** Prefers this replica's last planned status if the stored one may omit hosts because of its size. */
+/**
+ * Prefers this replica's last planned status if the stored one may omit hosts because of its size. If the leader has refused
+ * hosts, this replica must not count them as served.
+ */
 export function withCompleteStatus(gslb: Gslb, planned: GslbStatus | undefined): Gslb {
-  const { reason, message } = findCondition(gslb.status?.conditions, "Programmed") ?? {};
-  const isIncomplete = reason === "StatusTooLarge" || (reason === "WriteRefused" && isTooLarge(message));
-  if (!isIncomplete || planned === undefined) return gslb;
+  if (planned === undefined || (gslb.status?.overBudgetHosts ?? 0) > 0) return gslb;
+  if (!conditionSays(gslb, "Programmed", incompleteStatusText)) return gslb;
   return { ...gslb, status: { ...planned, conditions: gslb.status?.conditions ?? [] } };
 }
 

@@ -1,10 +1,10 @@
-import { findCondition } from "@meridian/kube";
 import { parseGslbPolicy, type PolicyProblem } from "../decide/gslb-policy.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
+import { conditionSays, lastValidStrategyText, outdatedEndpointText } from "../text/stored-messages.ts";
 
 export interface GslbWithStrategy {
   readonly gslb: Gslb;
@@ -22,10 +22,12 @@ export function withLastValidStrategy(
 ): GslbWithStrategy {
   const { problems } = parseGslbPolicy(gslb);
   if (problems === undefined) return { gslb };
-  // A DNSEndpoint that cannot be written may have a strategy that was replaced long ago.
-  const isOutdated = findCondition(gslb.status?.conditions, "Programmed")?.reason === "WriteRefused";
+  // A DNSEndpoint that cannot be written may have a strategy that was replaced long ago, unless that is in effect already.
+  const isOutdated =
+    conditionSays(gslb, "Programmed", outdatedEndpointText) &&
+    !conditionSays(gslb, "Accepted", lastValidStrategyText);
   const policy = isOutdated ? undefined : storedPolicy(readEndpoint());
-  const repaired = policy && { ...gslb, spec: { ...gslb.spec, strategy: strategyOf(policy) } };
+  const repaired = policy && { ...gslb, spec: { ...gslb.spec, strategy: strategyOf(policy, gslb) } };
   // Tenants can edit the decisions.
   if (repaired === undefined || parseGslbPolicy(repaired).problems !== undefined) return { gslb };
   return { gslb: repaired, strategyProblems: problems };
@@ -36,8 +38,11 @@ function storedPolicy(endpoint: DnsEndpoint | undefined): PublishedPolicy | unde
   return typeof decisions === "string" ? undefined : decisions[0]?.policy;
 }
 
-function strategyOf(policy: PublishedPolicy): GslbStrategy {
-  const { type, primaryGeoTag, weight, dnsTtlSeconds, splitBrainThresholdSeconds } = settingsOf(policy);
+function strategyOf(policy: PublishedPolicy, { spec }: Gslb): GslbStrategy {
+  const { type, weight, dnsTtlSeconds, splitBrainThresholdSeconds, ...settings } = settingsOf(policy);
+  // A failover order hides the spec's primary, which applies again once the annotation is removed.
+  const primaryGeoTag =
+    settings.failoverOrder === undefined ? settings.primaryGeoTag : spec?.strategy?.primaryGeoTag;
   // Other types get their weights from an annotation.
   const optional = omitUndefined({ primaryGeoTag, weight: type === "roundRobin" ? weight : undefined });
   return { type, dnsTtlSeconds, splitBrainThresholdSeconds, ...optional };

@@ -41,7 +41,7 @@ function following(t: TestContext) {
     leadership,
     leaderStores,
     sets: (phase: Standing["phase"], event = 0) => store.set("host", host, { own: { phase }, event }),
-    async entryAfter(ms: number, { isLeaderAlive = true } = {}) {
+    entryAfter: async (ms: number, { isLeaderAlive = true } = {}) => {
       await simulation.run({ untilMs: simulation.nowMs + ms });
       if (isLeaderAlive) leadership.otherLeaderSeenAtMs = runtime.clock.monotonicMs();
       store.followLeader();

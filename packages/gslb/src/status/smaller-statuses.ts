@@ -1,6 +1,7 @@
 import { canonicalName } from "../names/dns-name.ts";
 import { statusHosts } from "../names/status-hosts.ts";
-import type { GslbStatus } from "../resources/gslb.ts";
+import type { GslbGateway, GslbStatus } from "../resources/gslb.ts";
+import { truncatedList } from "../text/phrases.ts";
 
 /**
  * What to write instead of a status that is too large, largest first. All have its conditions.
@@ -17,10 +18,16 @@ export function* smallerStatuses(status: GslbStatus, stored: GslbStatus | undefi
   const storedHosts = statusHosts(stored);
   const isListed = (host = ""): boolean => storedHosts.has(canonicalName(host));
   const servers = (status.servers ?? []).filter(({ host }) => isListed(host));
+  const withListedHosts = (gateway: GslbGateway): GslbGateway =>
+    gateway.hosts === undefined
+      ? gateway
+      : { ...gateway, hosts: gateway.hosts.filter((host) => isListed(host)) };
   yield {
     ...status,
     servers,
-    hosts: servers.map(({ host }) => host).join(", "),
+    // This makes room for longer conditions if the stored status is close to the limit.
+    hosts: truncatedList(servers.map(({ host = "" }) => host)),
+    ...(status.gateways && { gateways: status.gateways.map(withListedHosts) }),
     healthyRecords: Object.fromEntries(shortened.filter(([host]) => isListed(host))),
     serviceHealth: Object.fromEntries(
       Object.entries(status.serviceHealth).filter(([host]) => isListed(host)),

@@ -34,6 +34,7 @@ export interface Given {
   readonly holder?: string;
   readonly zones?: readonly string[];
   readonly overBudget?: string;
+  readonly writes?: Pick<GslbSnapshot, "endpointRefusal" | "isStatusTooLarge" | "recordRefusals">;
   readonly endpointProblem?: GslbSnapshot["endpointProblem"];
   readonly recordRefusals?: GslbSnapshot["recordRefusals"];
   readonly onBackend?: () => void;
@@ -83,6 +84,7 @@ export function plan(given: Given = {}): GslbPlan {
       recordRefusals: given.recordRefusals,
       ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
       ...(given.overBudget === undefined ? {} : { overBudget: given.overBudget }),
+      ...given.writes,
       ...(given.geo === undefined ? {} : { geo: given.geo }),
       now: given.now ?? now,
     },

@@ -23,6 +23,12 @@ export function joinMessages(messages: Iterable<string>): string {
   return shortText(parts.join("; "));
 }
 
+/** Appends a clause, and truncates the message so that the clause fits too. */
+export function withClause(message: string, clause: string): string {
+  if (clause === "") return message;
+  return `${shortText(message, messageLengthMax - `...; ${clause}`.length)}; ${clause}`;
+}
+
 /** About what an event holds. */
 const eventLengthMax = 1_000;
 

@@ -1,5 +1,7 @@
+import { findCondition } from "@meridian/kube";
 import { cacheOmissionText, mapTruncationText } from "../resources/budget-reading.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
+import type { Gslb } from "../resources/gslb.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
 // and released versions write and read that text, so its wording must not change.
@@ -8,6 +10,16 @@ import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 export const fixedLimitText = "fixed limit";
 export const stalledTransferText = "transfers do not return serial";
 export const fewerAddressesText = "expose fewer addresses";
+
+/** Parts of a Gslb's conditions that other replicas act on. */
+export const outdatedEndpointText = "the DNSEndpoint is out of date";
+export const incompleteStatusText = "the status is incomplete";
+export const lastValidStrategyText = "the last valid strategy stays in effect";
+
+/** Whether the message of one of a Gslb's conditions includes a text. */
+export function conditionSays({ status }: Gslb, type: "Accepted" | "Programmed", text: string): boolean {
+  return findCondition(status?.conditions, type)?.message.includes(text) === true;
+}
 
 /** The permissions that a `MissingPermissions` Event lists. */
 export function permissionsIn(message: string | undefined): readonly string[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gslbType, type Gslb } from "@meridian/gslb";
-import { findCondition } from "@meridian/kube";
+import { findCondition, internalError, type ResourceType } from "@meridian/kube";
 import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
 
 const ref = (name: string) => ({ namespace: "demo", name });
@@ -76,4 +76,67 @@ test("weights from the spec or an annotation stay in effect", async () => {
     await answersAfter(fleet, name, true);
   }
   assert.deepEqual(served(), before);
+});
+
+for (const restarted of [[], ["eu", "eu2", "us"]])
+  test(`a deleted Gslb keeps its last valid strategy in its grace period, after ${restarted.length} restarts`, async () => {
+    const grace = { "meridian/deletion-grace": "10m" };
+    const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" }, grace);
+    for (const tag of ["eu", "us"]) await patchStrategy(fleet, tag, "main", { type: "Failover" });
+    await fleet.pass(5_000);
+    for (const name of restarted) await fleet.restart(name);
+    await fleet.pass(30_000);
+    for (const tag of ["eu", "us"])
+      await fleet.complete(fleet.clusters.get(tag)!.client.delete(gslbType, ref("main")));
+    assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
+    assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+  });
+
+/** Makes eu's updates of DNSEndpoints fail. @returns a function that ends that */
+function rejectEndpoints(fleet: DrainTestFleet): () => void {
+  const { client } = fleet.clusters.get("eu")!;
+  const update = client.update.bind(client);
+  Object.assign(client, {
+    update: (type: ResourceType, object: Gslb, options?: object) =>
+      type.kind === "DNSEndpoint"
+        ? Promise.reject(internalError("etcdserver: request is too large"))
+        : update(type, object, options),
+  });
+  return () => void Object.assign(client, { update });
+}
+
+test("the last valid strategy outlasts rejected writes of the DNSEndpoint", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
+  await patchStrategy(fleet, "eu", "main", { type: "Failover" });
+  await fleet.pass(5_000);
+  const allow = rejectEndpoints(fleet);
+  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
+  allow();
+  await fleet.pass(40_000);
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+});
+
+for (const addressCount of [1, 5_000])
+  test(`a strategy that was replaced while writes were rejected does not return, with ${addressCount} addresses`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
+    rejectEndpoints(fleet);
+    const addresses = Array.from({ length: addressCount }, (_, at) => `198.18.${at >> 8}.${at & 255}`);
+    await fleet.annotate("eu", "main", { "k8gb.io/exposed-ip-addresses": addresses.join() });
+    for (const tag of ["eu", "us"]) await patchStrategy(fleet, tag, "main", { primaryGeoTag: "us" });
+    await fleet.pass(10_000);
+    await patchStrategy(fleet, "eu", "main", { dnsTtlSeconds: -1 });
+    await fleet.pass(10_000);
+    assert.deepEqual(fleet.answers("main"), ["us"]);
+  });
+
+test("the spec's primary applies again once a failover order is removed", async () => {
+  const fleet = await DrainTestFleet.open(
+    { eu: "keyed", us: "keyed" },
+    { "meridian/failover-order": "us,eu" },
+  );
+  await patchStrategy(fleet, "eu", "main", { dnsTtlSeconds: -1 });
+  await fleet.pass(5_000);
+  assert.deepEqual(fleet.answers("main"), ["us"]);
+  for (const tag of ["eu", "us"]) await fleet.annotate(tag, "main", { "meridian/failover-order": null });
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
 });

@@ -8,8 +8,8 @@ import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Steps } from "../../tasks/steps.ts";
 import { truncatedList } from "../../text/phrases.ts";
-import { joinMessages } from "../../text/short-text.ts";
-import { isTooLarge, rejectedBy } from "../../text/stored-messages.ts";
+import { joinMessages, withClause } from "../../text/short-text.ts";
+import { lastValidStrategyText } from "../../text/stored-messages.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -29,7 +29,7 @@ import { geoReady } from "./geo-ready.ts";
 import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
-import { truncatedAnswersMessage, truncatedPeersMessage } from "./truncated-peers.ts";
+import { programmed } from "./programmed.ts";
 
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;
@@ -63,7 +63,7 @@ const conditions: readonly ((
 ) => ConditionOutcome | undefined | Steps<ConditionOutcome | undefined>)[] = [
   accepted,
   resolvedRefs,
-  programmed,
+  (facts) => programmed(facts.snapshot, facts),
   healthy,
   ({ hosts }) => healthChecksPassing(hosts),
   peersReachable,
@@ -80,12 +80,12 @@ const conditions: readonly ((
 function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined || snapshot.strategyProblems !== undefined) {
     const problems = (policy.problems ?? snapshot.strategyProblems ?? []).map((problem) => problem.message);
-    if (policy.policy !== undefined) problems.push("the last valid strategy stays in effect");
     // The budget comes first, because it can remove hosts, and the message may be truncated.
     const message = joinMessages(
       snapshot.overBudget === undefined ? problems : [snapshot.overBudget, ...problems],
     );
-    return outcome("Accepted", "False", { reason: "InvalidSpec", message });
+    const effect = policy.policy === undefined ? "" : lastValidStrategyText;
+    return outcome("Accepted", "False", { reason: "InvalidSpec", message: withClause(message, effect) });
   }
   if (snapshot.overBudget !== undefined) {
     const message = joinMessages([snapshot.overBudget, ...(policy.ignored ?? [])]);
@@ -338,40 +338,4 @@ function unusedInternalAnswers(
         reason: "NoInternalNetworks",
         message: `${text}; set meridian.internalClients.networks (MERIDIAN_INTERNAL_NETWORKS)`,
       };
-}
-
-function programmed({ snapshot, records, endpointProblem, hosts }: ConditionFacts): ConditionOutcome {
-  if (endpointProblem !== undefined) return outcome("Programmed", "False", endpointProblem);
-  const { recordRefusals = [] } = snapshot;
-  if (recordRefusals.length > 0) {
-    const message = joinMessages(recordRefusals.map((refusal) => refusal.message));
-    return outcome("Programmed", "False", { reason: "RecordRefused", message });
-  }
-  const oversized = truncatedAnswersMessage(hosts);
-  if (oversized !== undefined)
-    return outcome("Programmed", "False", { reason: "RecordRefused", message: oversized });
-  // This goes before a rejected write, which the same addresses can cause, because it changes the answers.
-  const truncated = truncatedPeersMessage(hosts);
-  if (truncated !== undefined)
-    return outcome("Programmed", "False", { reason: "TooManyPeerAddresses", message: truncated });
-  const staleObjects =
-    snapshot.isStatusTooLarge === true
-      ? "the DNSEndpoint is out of date and the status is incomplete"
-      : "the DNSEndpoint is out of date";
-  if (snapshot.endpointRefusal !== undefined)
-    return outcome("Programmed", "False", {
-      reason: "WriteRefused",
-      message: `${rejectedBy(snapshot.endpointRefusal)} rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but ${staleObjects}${isTooLarge(snapshot.endpointRefusal) ? "; split the hosts across several Gslbs" : ""}`,
-    });
-  if (snapshot.isStatusTooLarge === true && records !== undefined)
-    return outcome("Programmed", "False", {
-      reason: "StatusTooLarge",
-      message: `the status of ${hosts.length} hosts exceeds the API server's size limit, so it is incomplete; DNS answers are not affected; split the hosts across several Gslbs`,
-    });
-  return records === undefined
-    ? outcome("Programmed", "False", {
-        reason: "NothingToPublish",
-        message: "there are no records to publish; see the Accepted and ResolvedRefs conditions",
-      })
-    : satisfied("Programmed", "the DNSEndpoint is up to date");
 }

@@ -1,0 +1,67 @@
+import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
+import { joinMessages, withClause } from "../../text/short-text.ts";
+import {
+  incompleteStatusText,
+  isTooLarge,
+  outdatedEndpointText,
+  rejectedBy,
+} from "../../text/stored-messages.ts";
+import type { EndpointProblem, GslbSnapshot } from "../gslb-snapshot.ts";
+import type { HostPlan } from "../host-plan.ts";
+import { outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
+import { truncatedAnswersMessage, truncatedPeersMessage } from "./truncated-peers.ts";
+
+interface PlannedRecords {
+  readonly hosts: readonly HostPlan[];
+  readonly records: readonly DnsEndpointRecord[] | undefined;
+  readonly endpointProblem: EndpointProblem | undefined;
+}
+
+type Problem = Pick<ConditionOutcome, "reason" | "message">;
+
+const splitRemedy = "split the hosts across several Gslbs";
+
+/** Whether a Gslb's records are served and stored. Under any reason, the message names the objects that could not be written. */
+export function programmed(snapshot: GslbSnapshot, planned: PlannedRecords): ConditionOutcome {
+  const { endpointRefusal, isStatusTooLarge = false } = snapshot;
+  const unwritten = [
+    ...(endpointRefusal === undefined ? [] : [outdatedEndpointText]),
+    ...(isStatusTooLarge ? [incompleteStatusText] : []),
+  ].join(" and ");
+  const failed = (reason: string, message: string): ConditionOutcome =>
+    outcome("Programmed", "False", { reason, message });
+
+  // This goes before a rejected write, which the same addresses can cause, because it changes the answers.
+  const problem = answerProblem(snapshot, planned);
+  if (problem !== undefined) return failed(problem.reason, withClause(problem.message, unwritten));
+  const effect = `DNS answers are not affected, but ${unwritten}`;
+  if (endpointRefusal !== undefined) {
+    const remedy = isTooLarge(endpointRefusal) ? `; ${splitRemedy}` : "";
+    const cause = `${rejectedBy(endpointRefusal)} rejected the DNSEndpoint: ${endpointRefusal}`;
+    return failed("WriteRefused", withClause(cause, `${effect}${remedy}`));
+  }
+  if (planned.records === undefined)
+    return failed(
+      "NothingToPublish",
+      "there are no records to publish; see the Accepted and ResolvedRefs conditions",
+    );
+  if (isStatusTooLarge) {
+    const cause = `the status of ${planned.hosts.length} hosts exceeds the API server's size limit`;
+    return failed("StatusTooLarge", `${cause}; ${effect}; ${splitRemedy}`);
+  }
+  return satisfied("Programmed", "the DNSEndpoint is up to date");
+}
+
+function answerProblem(
+  { recordRefusals = [] }: GslbSnapshot,
+  { hosts, endpointProblem }: PlannedRecords,
+): Problem | undefined {
+  if (endpointProblem !== undefined) return endpointProblem;
+  const refused =
+    recordRefusals.length > 0
+      ? joinMessages(recordRefusals.map(({ message }) => message))
+      : truncatedAnswersMessage(hosts);
+  if (refused !== undefined) return { reason: "RecordRefused", message: refused };
+  const truncated = truncatedPeersMessage(hosts);
+  return truncated === undefined ? undefined : { reason: "TooManyPeerAddresses", message: truncated };
+}
