@@ -3,7 +3,6 @@ import type { ReportCipher } from "../protocol/sealed-report.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy, GslbStatus } from "../resources/gslb.ts";
 import type { Difference } from "./difference.ts";
-import type { PolicyProblem } from "./gslb-policy.ts";
 import type { CheckVerdicts, ProbeFacts } from "./health/health-check-plan.ts";
 import type { BackendState } from "./health/health.ts";
 import type { HostObservations } from "./health/outside-verdicts.ts";
@@ -223,7 +222,7 @@ export interface GslbSnapshot {
   /** Whether the API server rejected the status for its size. */
   readonly isStatusTooLarge?: boolean | undefined;
   /** The errors in `spec.strategy`, if `gslb` has its last valid strategy instead. */
-  readonly strategyProblems?: readonly PolicyProblem[] | undefined;
+  readonly strategyProblems?: readonly string[] | undefined;
   /** Why some hosts or addresses have been left out of `reference` and `exposed`. */
   readonly overBudget?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;

@@ -1,4 +1,4 @@
-import { parseGslbPolicy, type PolicyProblem } from "../decide/gslb-policy.ts";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
@@ -9,7 +9,7 @@ import { conditionSays, lastValidStrategyText, outdatedEndpointText } from "../t
 export interface GslbWithStrategy {
   readonly gslb: Gslb;
   /** Set if `gslb` has its last valid strategy: the errors in the one that was replaced. */
-  readonly strategyProblems?: readonly PolicyProblem[] | undefined;
+  readonly strategyProblems?: readonly string[] | undefined;
 }
 
 /**
@@ -30,7 +30,7 @@ export function withLastValidStrategy(
   const repaired = policy && { ...gslb, spec: { ...gslb.spec, strategy: strategyOf(policy, gslb) } };
   // Tenants can edit the decisions.
   if (repaired === undefined || parseGslbPolicy(repaired).problems !== undefined) return { gslb };
-  return { gslb: repaired, strategyProblems: problems };
+  return { gslb: repaired, strategyProblems: problems.map(({ message }) => message) };
 }
 
 function storedPolicy(endpoint: DnsEndpoint | undefined): PublishedPolicy | undefined {

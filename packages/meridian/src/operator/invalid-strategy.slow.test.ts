@@ -6,7 +6,11 @@ import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
 
 const ref = (name: string) => ({ namespace: "demo", name });
 
-async function patchStrategy(fleet: DrainTestFleet, tag: string, name: string, strategy: object) {
+async function patchStrategy(
+  fleet: DrainTestFleet,
+  [tag, name]: readonly [string, string],
+  strategy: object,
+) {
   const body = { spec: { strategy } };
   await fleet.complete(fleet.clusters.get(tag)!.client.patch(gslbType, ref(name), { type: "merge", body }));
 }
@@ -22,8 +26,8 @@ for (const kind of ["keyed", "keyless"] as const)
     test(`${kind}: hosts fail over and back while their strategy is invalid in ${invalidIn.join(" and ")}`, async () => {
       const fleet = await DrainTestFleet.open({ eu: kind, us: kind, eu2: "replica" });
       for (const tag of invalidIn) {
-        await patchStrategy(fleet, tag, "main", { type: "Failover", primaryGeoTag: "us" });
-        await patchStrategy(fleet, tag, "app", { weight: { eu: 2_000 } });
+        await patchStrategy(fleet, [tag, "main"], { type: "Failover", primaryGeoTag: "us" });
+        await patchStrategy(fleet, [tag, "app"], { weight: { eu: 2_000 } });
       }
       for (const restarted of [undefined, "eu", "eu2"]) {
         if (restarted !== undefined) await fleet.restart(restarted);
@@ -43,18 +47,18 @@ for (const kind of ["keyed", "keyless"] as const)
       );
 
       for (const tag of ["eu", "us"])
-        await patchStrategy(fleet, tag, "main", { type: "failover", primaryGeoTag: "us" });
+        await patchStrategy(fleet, [tag, "main"], { type: "failover", primaryGeoTag: "us" });
       assert.deepEqual(await answersAfter(fleet, "main", true), ["us"]);
     });
 
 test("replicas agree on the strategy if an invalid edit follows a valid one at any interval", async () => {
   const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" });
   for (const gapMs of [0, 20, 150, 160, 200, 2_000]) {
-    await patchStrategy(fleet, "eu", "main", { type: "failover", primaryGeoTag: "eu" });
+    await patchStrategy(fleet, ["eu", "main"], { type: "failover", primaryGeoTag: "eu" });
     await fleet.pass(5_000);
-    await patchStrategy(fleet, "eu", "main", { primaryGeoTag: "us" });
+    await patchStrategy(fleet, ["eu", "main"], { primaryGeoTag: "us" });
     await fleet.pass(gapMs);
-    await patchStrategy(fleet, "eu", "main", { type: "nearest" });
+    await patchStrategy(fleet, ["eu", "main"], { type: "nearest" });
     await fleet.pass(5_000);
     assert.equal(fleet.answer("eu2", "main"), fleet.answer("eu", "main"), `${gapMs} ms`);
   }
@@ -63,7 +67,7 @@ test("replicas agree on the strategy if an invalid edit follows a valid one at a
 
 test("weights from the spec or an annotation stay in effect", async () => {
   const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" }, { "meridian/weights": "eu=3,us=1" });
-  await patchStrategy(fleet, "eu", "app", { weight: { eu: 3, us: 1 }, dnsTtlSeconds: 7 });
+  await patchStrategy(fleet, ["eu", "app"], { weight: { eu: 3, us: 1 }, dnsTtlSeconds: 7 });
   await fleet.pass(5_000);
   const served = () =>
     ["app", "main"].map((name) =>
@@ -71,7 +75,7 @@ test("weights from the spec or an annotation stay in effect", async () => {
     );
   const before = served();
   for (const name of ["app", "main"]) {
-    await patchStrategy(fleet, "eu", name, { dnsTtlSeconds: -1, weight: { us: 9 } });
+    await patchStrategy(fleet, ["eu", name], { dnsTtlSeconds: -1, weight: { us: 9 } });
     await answersAfter(fleet, name, false);
     await answersAfter(fleet, name, true);
   }
@@ -82,7 +86,7 @@ for (const restarted of [[], ["eu", "eu2", "us"]])
   test(`a deleted Gslb keeps its last valid strategy in its grace period, after ${restarted.length} restarts`, async () => {
     const grace = { "meridian/deletion-grace": "10m" };
     const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" }, grace);
-    for (const tag of ["eu", "us"]) await patchStrategy(fleet, tag, "main", { type: "Failover" });
+    for (const tag of ["eu", "us"]) await patchStrategy(fleet, [tag, "main"], { type: "Failover" });
     await fleet.pass(5_000);
     for (const name of restarted) await fleet.restart(name);
     await fleet.pass(30_000);
@@ -107,7 +111,7 @@ function rejectEndpoints(fleet: DrainTestFleet): () => void {
 
 test("the last valid strategy outlasts rejected writes of the DNSEndpoint", async () => {
   const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
-  await patchStrategy(fleet, "eu", "main", { type: "Failover" });
+  await patchStrategy(fleet, ["eu", "main"], { type: "Failover" });
   await fleet.pass(5_000);
   const allow = rejectEndpoints(fleet);
   assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
@@ -122,9 +126,9 @@ for (const addressCount of [1, 5_000])
     rejectEndpoints(fleet);
     const addresses = Array.from({ length: addressCount }, (_, at) => `198.18.${at >> 8}.${at & 255}`);
     await fleet.annotate("eu", "main", { "k8gb.io/exposed-ip-addresses": addresses.join() });
-    for (const tag of ["eu", "us"]) await patchStrategy(fleet, tag, "main", { primaryGeoTag: "us" });
+    for (const tag of ["eu", "us"]) await patchStrategy(fleet, [tag, "main"], { primaryGeoTag: "us" });
     await fleet.pass(10_000);
-    await patchStrategy(fleet, "eu", "main", { dnsTtlSeconds: -1 });
+    await patchStrategy(fleet, ["eu", "main"], { dnsTtlSeconds: -1 });
     await fleet.pass(10_000);
     assert.deepEqual(fleet.answers("main"), ["us"]);
   });
@@ -134,7 +138,7 @@ test("the spec's primary applies again once a failover order is removed", async 
     { eu: "keyed", us: "keyed" },
     { "meridian/failover-order": "us,eu" },
   );
-  await patchStrategy(fleet, "eu", "main", { dnsTtlSeconds: -1 });
+  await patchStrategy(fleet, ["eu", "main"], { dnsTtlSeconds: -1 });
   await fleet.pass(5_000);
   assert.deepEqual(fleet.answers("main"), ["us"]);
   for (const tag of ["eu", "us"]) await fleet.annotate(tag, "main", { "meridian/failover-order": null });

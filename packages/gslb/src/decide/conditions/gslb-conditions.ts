@@ -79,7 +79,7 @@ const conditions: readonly ((
 
 function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFacts): ConditionOutcome {
   if (policy.problems !== undefined || snapshot.strategyProblems !== undefined) {
-    const problems = (policy.problems ?? snapshot.strategyProblems ?? []).map((problem) => problem.message);
+    const problems = snapshot.strategyProblems ?? policy.problems?.map((problem) => problem.message) ?? [];
     // The budget comes first, because it can remove hosts, and the message may be truncated.
     const message = joinMessages(
       snapshot.overBudget === undefined ? problems : [snapshot.overBudget, ...problems],

@@ -23,33 +23,35 @@ const splitRemedy = "split the hosts across several Gslbs";
 
 /** Whether a Gslb's records are served and stored. Under any reason, the message names the objects that could not be written. */
 export function programmed(snapshot: GslbSnapshot, planned: PlannedRecords): ConditionOutcome {
+  const problem = firstProblem(snapshot, planned);
+  return problem === undefined
+    ? satisfied("Programmed", "the DNSEndpoint is up to date")
+    : outcome("Programmed", "False", problem);
+}
+
+function firstProblem(snapshot: GslbSnapshot, planned: PlannedRecords): Problem | undefined {
   const { endpointRefusal, isStatusTooLarge = false } = snapshot;
   const unwritten = [
     ...(endpointRefusal === undefined ? [] : [outdatedEndpointText]),
     ...(isStatusTooLarge ? [incompleteStatusText] : []),
   ].join(" and ");
-  const failed = (reason: string, message: string): ConditionOutcome =>
-    outcome("Programmed", "False", { reason, message });
-
   // This goes before a rejected write, which the same addresses can cause, because it changes the answers.
   const problem = answerProblem(snapshot, planned);
-  if (problem !== undefined) return failed(problem.reason, withClause(problem.message, unwritten));
+  if (problem !== undefined) return { ...problem, message: withClause(problem.message, unwritten) };
   const effect = `DNS answers are not affected, but ${unwritten}`;
   if (endpointRefusal !== undefined) {
     const remedy = isTooLarge(endpointRefusal) ? `; ${splitRemedy}` : "";
     const cause = `${rejectedBy(endpointRefusal)} rejected the DNSEndpoint: ${endpointRefusal}`;
-    return failed("WriteRefused", withClause(cause, `${effect}${remedy}`));
+    return { reason: "WriteRefused", message: withClause(cause, `${effect}${remedy}`) };
   }
   if (planned.records === undefined)
-    return failed(
-      "NothingToPublish",
-      "there are no records to publish; see the Accepted and ResolvedRefs conditions",
-    );
-  if (isStatusTooLarge) {
-    const cause = `the status of ${planned.hosts.length} hosts exceeds the API server's size limit`;
-    return failed("StatusTooLarge", `${cause}; ${effect}; ${splitRemedy}`);
-  }
-  return satisfied("Programmed", "the DNSEndpoint is up to date");
+    return {
+      reason: "NothingToPublish",
+      message: "there are no records to publish; see the Accepted and ResolvedRefs conditions",
+    };
+  if (!isStatusTooLarge) return undefined;
+  const cause = `the status of ${planned.hosts.length} hosts exceeds the API server's size limit`;
+  return { reason: "StatusTooLarge", message: `${cause}; ${effect}; ${splitRemedy}` };
 }
 
 function answerProblem(
