@@ -30,7 +30,7 @@ const gslbConditions: readonly Condition[] = [
       [
         "InvalidSpec",
         "False",
-        "A field of `spec.strategy` is invalid. The [last valid strategy](../guards.md#an-invalid-strategy) stays in effect.",
+        "A field of `spec.strategy` is invalid. The [last valid strategy](../guards.md#an-invalid-strategy) stays in effect, if there is one.",
         "Correct the field that the message names.",
       ],
       [

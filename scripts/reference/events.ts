@@ -19,6 +19,12 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "`ResolvedRefs` is False with the reason `ExposedAddressesUnresolved`.",
   ],
   [
+    "StatusRefused",
+    "Warning",
+    "Gslb",
+    "The API server rejects the status, so its conditions are out of date. Check admission policies and RBAC permissions.",
+  ],
+  [
     "HostsWithoutGslb",
     "Normal",
     "ZoneDelegation",

@@ -1,7 +1,9 @@
+import { memoizeOnList } from "../src/decide/memoize-on-list.ts";
 import type { ZoneDelegation } from "../src/resources/zone-delegation.ts";
 import type { ClusterState } from "../src/state/cluster-state.ts";
 import type { StoredEntry } from "../src/state/stored-history.ts";
 import type { StoredSample } from "../src/state/stored-traffic.ts";
+import { incompleteStatusText, outdatedEndpointText } from "../src/text/stored-messages.ts";
 import type { Cluster, Problem } from "./fleet-model.ts";
 import type { GslbFault, LocalHost } from "./local-hosts.ts";
 
@@ -66,6 +68,20 @@ export function unreadCluster(name: string): ClusterFacts {
     hasStaticRecords: () => false,
     staticSources: () => [],
   };
+}
+
+/** Whether a fault reports that both the status and the DNSEndpoint of its Gslb lack hosts or addresses. */
+export function isPartlyStored({ type, message }: GslbFault): boolean {
+  return (
+    type === "Programmed" && message.includes(incompleteStatusText) && message.includes(outdatedEndpointText)
+  );
+}
+
+/** The Gslbs with such a fault, as `namespace/name`. */
+export function partlyStoredGslbs({ gslbFaults }: ClusterFacts): readonly string[] {
+  return memoizeOnList(gslbFaults, ["partly stored"], () =>
+    gslbFaults.filter(isPartlyStored).map(({ gslb }) => gslb),
+  );
 }
 
 /** The items from clusters whose data is current, or all of them if there is none. */

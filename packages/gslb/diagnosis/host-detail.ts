@@ -8,7 +8,7 @@ import { oversizedPeerHint } from "../src/text/oversized-peer.ts";
 import { listed, listedAre, truncatedList } from "../src/text/phrases.ts";
 import { hostRejectionsIn, rejectsFurtherHosts } from "../src/text/stored-messages.ts";
 import { ignoredGslbProblems, ignoredGslbText } from "./budget-problems.ts";
-import type { ClusterFacts } from "./cluster-facts.ts";
+import { partlyStoredGslbs, type ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, withCauseOfAbsence } from "./difference-problems.ts";
 import type { HostDetail, HostInCluster, HostRow } from "./fleet-model.ts";
 import { answersFor, staleAdvice, staleSources } from "./host-answers.ts";
@@ -163,7 +163,7 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     hints.push(
       `this host may be one of those that a Gslb rejects: ${truncatedList(rejecting.sort(), gslbsMax)}`,
     );
-  const gslbs = gslbsWithoutHosts();
+  const gslbs = [...gslbsWithoutHosts(), ...partlyStoredGslbs(cluster).map((gslb) => `${gslb} (too large)`)];
   if (gslbs.length > 0)
     hints.push(`this host may belong to a Gslb whose hosts are unknown: ${truncatedList(gslbs, gslbsMax)}`);
   if (hints.length > 0) return prefix + hints.join("; or ");

@@ -8,7 +8,7 @@ import type { Difference } from "../src/decide/difference.ts";
 import { noTargets } from "../src/names/address-family.ts";
 import { zoneOf } from "../src/names/dns-name.ts";
 import { groupBy } from "../src/text/group-by.ts";
-import type { ClusterFacts } from "./cluster-facts.ts";
+import { isPartlyStored, partlyStoredGslbs, type ClusterFacts } from "./cluster-facts.ts";
 import type { Answer } from "./host-answers.ts";
 import { knownServers } from "./known-servers.ts";
 
@@ -19,7 +19,8 @@ export function hostDifferences(
   clusters: readonly ClusterFacts[],
 ): readonly Difference[] {
   const missing = clusters.flatMap((cluster) => missingHost(host, cluster, answers) ?? []);
-  const [first, ...others] = groupBy(answers, ({ local }) => JSON.stringify(local.answer ?? noTargets));
+  const known = answers.filter(({ local }) => !local.faults.some(isPartlyStored));
+  const [first, ...others] = groupBy(known, ({ local }) => JSON.stringify(local.answer ?? noTargets));
   const differing = others.map(([other]) =>
     explainDifference(clusterAnswer(first![0]), clusterAnswer(other)),
   );
@@ -39,6 +40,7 @@ function missingHost(
   // Without an operator, a Gslb has no status that lists its hosts.
   if (state !== "reachable" || detail === "none" || !isComplete || cluster.host(host) !== undefined)
     return undefined;
+  if (partlyStoredGslbs(cluster).length > 0) return undefined;
   const serving = answers.flatMap((answer) => (answer.cluster.state === "reachable" ? [answer.cluster] : []));
   // A k8gb cluster may have no ZoneDelegation, and is then assumed to serve its peers' zones.
   const zonesOf = (each: ClusterFacts): readonly string[] => knownServers(each).map(({ zone }) => zone);

@@ -143,6 +143,19 @@ test("while the serial cannot be stored, the old view keeps its serial and is no
   assert.ok(fixture.view.serial! > serial);
 });
 
+test("peers are notified of changes while the first serial cannot be stored", async () => {
+  const fixture = open();
+  fixture.server.failure = new Error("exceeded quota");
+  await fixture.publish("192.0.2.1");
+  await fixture.publish("192.0.2.2");
+  const placeholders = [...fixture.notified];
+  assert.equal(placeholders.length, 2);
+  fixture.server.failure = undefined;
+  await fixture.settle(30_000);
+  // Receivers take a serial of up to 20 bits for the ID of one of their own replicas.
+  assert.ok(placeholders.every((serial) => serial >= 2 ** 20 && serial < fixture.view.serial! - 86_400));
+});
+
 test("one replica assigns the serial for new content, and the other adopts it without a write", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();

@@ -46,6 +46,7 @@ type OwnerChange = ReturnType<Zone["prepare"]>["contents"];
 const slowClaimMs = 1_500;
 /** A large publication gets longer slices after this time, because peers are waiting for it. */
 const publishingDueMs = 250;
+const placeholderAgeSeconds = 365 * 86_400;
 
 /**
  * Publishes this cluster's view of one zone as `_localtargets.<zone>`, for peers to transfer. It lists the declared
@@ -121,9 +122,9 @@ export class LocalView {
     this.#writer.enqueue(this.#origin);
   }
 
-  /** Sends a peer a NOTIFY. Does nothing before the first publication, which notifies all peers. */
+  /** Sends a peer a NOTIFY. Does nothing while the first publication is under way, because that notifies all peers. */
   notifyPeer({ servers, key }: NotifiedPeer): void {
-    const soa = this.#zone?.soa;
+    const soa = this.#zone?.soa ?? this.#placeholderSoa();
     if (soa === undefined || servers.length === 0) return;
     this.#notifying?.start("notify", async (signal) => {
       await this.#options.dnsClient.notify({ zone: this.#origin, soa, servers, signal, key });
@@ -239,6 +240,13 @@ export class LocalView {
     if (this.serial === this.#notifiedSerial || this.#staleNotify !== undefined) return;
     this.#notifiedSerial = this.serial;
     this.#notifyPeers();
+  }
+
+  /** For NOTIFYs while the first serial cannot be stored. Its serial is far in the past, so that no peer tries to transfer it. */
+  #placeholderSoa(): Zone["soa"] | undefined {
+    if (this.#staleNotify === undefined || this.#content === undefined) return undefined;
+    const serial = Math.floor(this.#runtime.clock.now() / 1000) - placeholderAgeSeconds;
+    return { ...this.#content.soa, serial: serial >>> 0 };
   }
 
   #newZone(): Zone {

@@ -4,7 +4,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { isLegacy, isMigrated, isMigrationRequested } from "../resources/legacy-gslb.ts";
-import { conditionSays, incompleteStatusText } from "../text/stored-messages.ts";
+import { incompleteStatusText, programmedSays } from "../text/stored-messages.ts";
 
 /**
  * Gives a Gslb that a migration has just created the status of its predecessor.
@@ -24,7 +24,7 @@ export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefin
  */
 export function withCompleteStatus(gslb: Gslb, planned: GslbStatus | undefined): Gslb {
   if (planned === undefined || (gslb.status?.overBudgetHosts ?? 0) > 0) return gslb;
-  if (!conditionSays(gslb, "Programmed", incompleteStatusText)) return gslb;
+  if (!programmedSays(gslb, incompleteStatusText)) return gslb;
   return { ...gslb, status: { ...planned, conditions: gslb.status?.conditions ?? [] } };
 }
 

@@ -216,7 +216,7 @@ export class GslbReconciler {
     const inherited = withInheritedStatus(stored, () => cache.legacyGslbs?.get(key));
     const { gslb: current, strategyProblems } = withLastValidStrategy(
       withCompleteStatus(inherited, this.#latest(stored)?.plan.status),
-      () => cache.endpoints.lister.get(key),
+      { readEndpoint: () => cache.endpoints.lister.get(key), planned: this.#parts.plans.get(key)?.gslb },
     );
     const resolved = this.#parts.slices.isRunning
       ? yield* resolveInSteps(current, cache, cost)

@@ -1,10 +1,11 @@
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { settingsOf, type PublishedPolicy } from "../policy/published-policy.ts";
+import { graceOf } from "../resources/deleted-gslb.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
-import { conditionSays, lastValidStrategyText, outdatedEndpointText } from "../text/stored-messages.ts";
+import { programmedSays, outdatedEndpointText } from "../text/stored-messages.ts";
 
 export interface GslbWithStrategy {
   readonly gslb: Gslb;
@@ -12,30 +13,38 @@ export interface GslbWithStrategy {
   readonly strategyProblems?: readonly string[] | undefined;
 }
 
+export interface StrategySources {
+  readonly readEndpoint: () => DnsEndpoint | undefined;
+  /** The Gslb of this replica's last plan, which may be a deleted one of the same name. */
+  readonly planned: Gslb | undefined;
+}
+
 /**
- * Replaces an invalid `spec.strategy` with the one behind the stored decisions, so that the hosts still fail over.
- * It reads no earlier plan, so all replicas use the same strategy, also after a restart.
+ * Replaces an invalid `spec.strategy` with the one behind the stored decisions, so that the hosts still fail over. All
+ * replicas then use the same one, also after a restart. The last plan counts only if the DNSEndpoint is missing or outdated.
  */
 export function withLastValidStrategy(
   gslb: Gslb,
-  readEndpoint: () => DnsEndpoint | undefined,
+  { readEndpoint, planned }: StrategySources,
 ): GslbWithStrategy {
   const { problems } = parseGslbPolicy(gslb);
   if (problems === undefined) return { gslb };
-  // A DNSEndpoint that cannot be written may have a strategy that was replaced long ago, unless that is in effect already.
-  const isOutdated =
-    conditionSays(gslb, "Programmed", outdatedEndpointText) &&
-    !conditionSays(gslb, "Accepted", lastValidStrategyText);
-  const policy = isOutdated ? undefined : storedPolicy(readEndpoint());
-  const repaired = policy && { ...gslb, spec: { ...gslb.spec, strategy: strategyOf(policy, gslb) } };
-  // Tenants can edit the decisions.
+  const endpoint = readEndpoint();
+  const usesPlan =
+    (endpoint === undefined || programmedSays(gslb, outdatedEndpointText)) &&
+    planned !== undefined &&
+    (planned.metadata.uid === gslb.metadata.uid || graceOf(planned) !== undefined);
+  const strategy = usesPlan ? planned.spec?.strategy : storedStrategy(endpoint, gslb);
+  const repaired = strategy && { ...gslb, spec: { ...gslb.spec, strategy } };
+  // The last plan's strategy may be invalid too, and tenants can edit the decisions.
   if (repaired === undefined || parseGslbPolicy(repaired).problems !== undefined) return { gslb };
   return { gslb: repaired, strategyProblems: problems.map(({ message }) => message) };
 }
 
-function storedPolicy(endpoint: DnsEndpoint | undefined): PublishedPolicy | undefined {
+function storedStrategy(endpoint: DnsEndpoint | undefined, gslb: Gslb): GslbStrategy | undefined {
   const decisions = endpoint === undefined ? "missing" : parseDecisions(endpoint);
-  return typeof decisions === "string" ? undefined : decisions[0]?.policy;
+  const policy = typeof decisions === "string" ? undefined : decisions[0]?.policy;
+  return policy && strategyOf(policy, gslb);
 }
 
 function strategyOf(policy: PublishedPolicy, { spec }: Gslb): GslbStrategy {

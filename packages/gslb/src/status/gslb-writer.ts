@@ -10,7 +10,7 @@ import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.t
 import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
-import { shortText } from "../text/short-text.ts";
+import { shortText, withClause } from "../text/short-text.ts";
 import { desiredEndpoint, endpointProblem, hasEndpoint, withRecords } from "./desired-dns-endpoint.ts";
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
@@ -73,6 +73,8 @@ export class GslbWriter {
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
   readonly #withLargeStatus = new Set<string>();
+  /** The Gslbs whose status is rejected for another reason. No condition can report that, so each gets one event. */
+  readonly #withRefusedStatus = new Set<string>();
   #quietAtMs = 0;
   /** No worker waits before this time, because the starved plans are queued behind the others. */
   #catchUpUntilMs = 0;
@@ -136,6 +138,7 @@ export class GslbWriter {
     this.#pending.delete(key);
     this.#rejections.delete(key);
     this.#withLargeStatus.delete(key);
+    this.#withRefusedStatus.delete(key);
     this.#lag.caughtUp(key);
     this.#client.forget(key);
     this.#endpoints.forget(key);
@@ -192,20 +195,33 @@ export class GslbWriter {
     try {
       const isWritten = await this.#client.writeStatus(gslb, plan.status, signal);
       if (isWritten && this.#withLargeStatus.delete(key)) this.#options.onRejectionChange(key);
+      this.#withRefusedStatus.delete(key);
       this.#recordNotes(gslb);
       return isWritten;
     } catch (error) {
-      if (!isTooLargeWrite(error)) throw error;
-      if (!this.#withLargeStatus.has(key)) {
-        this.#withLargeStatus.add(key);
-        this.#options.onRejectionChange(key);
-      }
-      if (reportsProblem(plan)) await this.#writeSmallerStatus(gslb, plan, signal);
+      if (isTooLargeWrite(error)) await this.#writeSmallerStatus(gslb, plan, signal);
+      else if (isWriteRejected(error)) this.#reportRefusedStatus(gslb, error.status.message ?? error.message);
       throw error;
     }
   }
 
+  #reportRefusedStatus(gslb: Gslb, cause: string): void {
+    const key = objectKey(gslb.metadata);
+    if (this.#withRefusedStatus.has(key)) return;
+    this.#withRefusedStatus.add(key);
+    const effect =
+      "DNS answers still follow health, but the status is out of date; check admission policies and RBAC permissions";
+    const message = withClause(`the API server rejected the status: ${cause}`, effect);
+    this.#options.events.record(gslb, { type: "Warning", reason: "StatusRefused", message });
+  }
+
   async #writeSmallerStatus(gslb: Gslb, plan: GslbPlan, signal: AbortSignal): Promise<void> {
+    const key = objectKey(gslb.metadata);
+    if (!this.#withLargeStatus.has(key)) {
+      this.#withLargeStatus.add(key);
+      this.#options.onRejectionChange(key);
+    }
+    if (!reportsProblem(plan)) return;
     for (const status of smallerStatuses(plan.status, gslb.status))
       try {
         await this.#client.writeStatus(gslb, status, signal);

@@ -11,14 +11,13 @@ export const fixedLimitText = "fixed limit";
 export const stalledTransferText = "transfers do not return serial";
 export const fewerAddressesText = "expose fewer addresses";
 
-/** Parts of a Gslb's conditions that other replicas act on. */
+/** Parts of a Gslb's `Programmed` message that other replicas and the commands act on. */
 export const outdatedEndpointText = "the DNSEndpoint is out of date";
 export const incompleteStatusText = "the status is incomplete";
-export const lastValidStrategyText = "the last valid strategy stays in effect";
 
-/** Whether the message of one of a Gslb's conditions includes a text. */
-export function conditionSays({ status }: Gslb, type: "Accepted" | "Programmed", text: string): boolean {
-  return findCondition(status?.conditions, type)?.message.includes(text) === true;
+/** Whether a Gslb's `Programmed` message includes a text. */
+export function programmedSays({ status }: Gslb, text: string): boolean {
+  return findCondition(status?.conditions, "Programmed")?.message.includes(text) === true;
 }
 
 /** The permissions that a `MissingPermissions` Event lists. */

@@ -2,16 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
 import {
+  badRequest,
   findCondition,
   ingressType,
   internalError,
   requestEntityTooLarge,
+  seriesEventType,
   serviceType,
   type ResourceType,
   type Service,
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { DrainTestFleet } from "../testdata/drain-fleet.ts";
 import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const zone = "cloud.example.com";
@@ -340,6 +343,49 @@ for (const [kinds, reason] of [
     const both = { [`app.${zone}`]: "Unhealthy", [`app0.${zone}`]: "Unhealthy" };
     assert.deepEqual(await stored(), ["Programmed", "Unhealthy", both]);
   });
+
+test("the commands report no NXDOMAIN or difference for hosts that cannot be stored", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
+  const { client } = fleet.clusters.get("eu")!;
+  const update = client.update.bind(client);
+  Object.assign(client, {
+    update: (type: ResourceType, object: Gslb, options?: object) =>
+      object.metadata.namespace === "demo" && JSON.stringify(object).includes("app20")
+        ? Promise.reject(internalError("etcdserver: request is too large"))
+        : update(type, object, options),
+  });
+  const rules = ["app", ...times(30, (index) => `app${index}`)].map((label) => ({
+    host: `${label}.${zone}`,
+  }));
+  const body = { spec: { defaultBackend: { service: { name: "app", port: { number: 80 } } }, rules } };
+  await fleet.complete(client.patch(ingressType, ref("app"), { type: "merge", body }));
+  await fleet.pass(60_000);
+  assert.deepEqual([fleet.answers("app"), fleet.answers("app29")], [["eu+us"], ["eu"]]);
+  const sources = [...fleet.clusters].map(([name, cluster]) => ({ name, client: cluster.client }));
+  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
+  assert.deepEqual(
+    view
+      .fleet()
+      .problems.map(({ reason }) => reason)
+      .sort(),
+    ["HostNotCarried", "WriteRefused"],
+  );
+  assert.doesNotMatch((await fleet.complete(view.host(`app29.${zone}`))).answer, /NXDOMAIN/);
+});
+
+test("a status that a policy rejects is reported by one event", async () => {
+  const { fleet, cluster, settle, answer } = await open();
+  const { client } = cluster();
+  Object.assign(client, { updateStatus: () => Promise.reject(badRequest("denied by policy")) });
+  await settle(setBackendReady(client, "app", false), 120_000);
+  assert.deepEqual(answer("app"), []);
+  const { items } = await fleet.complete(client.list(seriesEventType, { namespace: "demo" }));
+  const events = items.filter(({ reason }) => reason === "StatusRefused");
+  assert.deepEqual(
+    events.map(({ note, series }) => [note?.split("; ")[0], series]),
+    [["the API server rejected the status: denied by policy", undefined]],
+  );
+});
 
 test("served hosts keep their last Services if new ones would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open();

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gslbType, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type Gslb } from "@meridian/gslb";
 import { findCondition, internalError, type ResourceType } from "@meridian/kube";
+import { createGslb } from "../testdata/demo-objects.ts";
 import { DrainTestFleet, zone } from "../testdata/drain-fleet.ts";
 
 const ref = (name: string) => ({ namespace: "demo", name });
@@ -142,5 +143,31 @@ test("the spec's primary applies again once a failover order is removed", async 
   await fleet.pass(5_000);
   assert.deepEqual(fleet.answers("main"), ["us"]);
   for (const tag of ["eu", "us"]) await fleet.annotate(tag, "main", { "meridian/failover-order": null });
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+});
+
+test("the last valid strategy outlasts the deletion of the DNSEndpoint", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" });
+  await patchStrategy(fleet, ["eu", "main"], { type: "Failover" });
+  await fleet.pass(5_000);
+  await fleet.complete(fleet.clusters.get("eu")!.client.delete(dnsEndpointType, ref("main")));
+  await fleet.pass(5_000);
+  await fleet.restart("eu2");
+  await fleet.pass(30_000);
+  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+});
+
+test("a Gslb that is applied again with an invalid strategy in its grace period keeps the previous one", async () => {
+  const grace = { "meridian/deletion-grace": "10m" };
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" }, grace);
+  for (const [index, tag] of ["eu", "us"].entries()) {
+    const { client } = fleet.clusters.get(tag)!;
+    await fleet.complete(client.delete(gslbType, ref("main")));
+    await fleet.pass(5_000);
+    const annotations = { ...grace, "k8gb.io/exposed-ip-addresses": `192.0.2.${index + 1}` };
+    await fleet.complete(createGslb(client, "main", { strategy: { type: "Failover" }, annotations }));
+  }
+  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
   assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
 });

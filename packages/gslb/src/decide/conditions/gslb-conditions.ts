@@ -9,7 +9,6 @@ import { assumeHealthyAnnotation, minReadyAnnotation } from "../../resources/gsl
 import type { Steps } from "../../tasks/steps.ts";
 import { truncatedList } from "../../text/phrases.ts";
 import { joinMessages, withClause } from "../../text/short-text.ts";
-import { lastValidStrategyText } from "../../text/stored-messages.ts";
 import {
   ineffectiveStrategy,
   overriddenPrimaryWarnings,
@@ -84,7 +83,7 @@ function accepted({ snapshot, policy, hosts, refused, hostCount }: ConditionFact
     const message = joinMessages(
       snapshot.overBudget === undefined ? problems : [snapshot.overBudget, ...problems],
     );
-    const effect = policy.policy === undefined ? "" : lastValidStrategyText;
+    const effect = policy.policy === undefined ? "" : "the last valid strategy stays in effect";
     return outcome("Accepted", "False", { reason: "InvalidSpec", message: withClause(message, effect) });
   }
   if (snapshot.overBudget !== undefined) {
