@@ -1,4 +1,4 @@
-import { apiVersionOf, deepEqual, formatTime, ingressType, type ConfigMap } from "@meridian/kube";
+import { apiVersionOf, formatTime, ingressType, type ConfigMap } from "@meridian/kube";
 import * as v from "valibot";
 import { deletionGraceSecondsMax, readDeletionGrace } from "../decide/deletion-grace.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
@@ -7,7 +7,7 @@ import { AnnotationReader } from "../policy/annotation-reader.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import { withGrace } from "../resources/deleted-gslb.ts";
 import { ownAnnotations } from "../resources/gslb-annotations.ts";
-import type { Gslb, GslbSpec } from "../resources/gslb.ts";
+import type { Gslb, GslbSpec, GslbStrategy } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import {
   objectOf,
@@ -101,10 +101,9 @@ export function graceRecordOf(gslb: Gslb, defaultSeconds: number): GraceRecord |
   };
 }
 
-/** Replaces an invalid strategy with that of an earlier record, because a deletion also removes the decisions that have it. */
-export function withValidStrategy(record: GraceRecord, earlier: GraceRecord | undefined): GraceRecord {
-  const strategy = earlier?.uid === record.uid ? earlier.spec.strategy : undefined;
-  if (strategy === undefined || deepEqual(strategy, record.spec.strategy)) return record;
+/** Replaces an invalid strategy. Deleting a Gslb also deletes its DNSEndpoint, which stores the last valid one. */
+export function withValidStrategy(record: GraceRecord, strategy: GslbStrategy | undefined): GraceRecord {
+  if (strategy === undefined) return record;
   const isValid = parseGslbPolicy(deletedGslb({ ...record, hosts: [], deletedAt: 0 })).policy !== undefined;
   return isValid ? record : { ...record, spec: { ...record.spec, strategy } };
 }

@@ -3,7 +3,7 @@ import type { InformerHandler } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import type { Gslb, GslbStatus } from "../resources/gslb.ts";
+import type { Gslb, GslbStatus, GslbStrategy } from "../resources/gslb.ts";
 import type { EffectiveGslbs } from "./effective-gslbs.ts";
 import { deletedGslb, graceEnd, graceRecordOf, withValidStrategy, type GraceRecord } from "./grace-record.ts";
 
@@ -32,6 +32,7 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
   readonly #records = new Map<string, GraceRecord>();
   /** The records with a deletion time. `gslb` is absent once the period was ended early. */
   readonly #deleted = new Map<string, { gslb: Gslb | undefined; readonly cancel: () => void }>();
+  readonly #lastValidStrategies = new Map<string, GslbStrategy>();
 
   constructor(clock: Pick<Clock, "now" | "after">, options: GslbsWithGraceOptions) {
     super();
@@ -87,6 +88,14 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
     if (this.servedHostCount(key) !== before) this.emit("hostCount", key);
   }
 
+  /** Sets what a Gslb's record holds instead of an invalid strategy. */
+  setLastValidStrategy(key: string, strategy: GslbStrategy | undefined): void {
+    if (strategy === undefined) return void this.#lastValidStrategies.delete(key);
+    this.#lastValidStrategies.set(key, strategy);
+    const record = this.#records.get(key);
+    if (record !== undefined) this.#set(key, withValidStrategy(record, strategy));
+  }
+
   /** How many hosts a deleted Gslb still serves. `undefined` outside its grace period. */
   servedHostCount(key: string): number | undefined {
     const gslb = this.#deleted.get(key)?.gslb;
@@ -105,9 +114,6 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
    */
   adopt(stored: GraceRecord, isStartup: boolean): void {
     const key = objectKey(stored);
-    const known = this.#records.get(key);
-    const repaired = known && withValidStrategy(known, stored);
-    if (repaired !== known) this.#set(key, repaired);
     // `#exists` comes last, because it may have to decode the Gslb.
     if ((stored.deletedAt === undefined && !isStartup) || this.#exists(key)) return;
     const own = this.#records.get(key) ?? stored;
@@ -124,7 +130,10 @@ export class GslbsWithGrace extends EventEmitter<GraceEvents> {
     const { deletedAt, isEnded } = before?.uid === record?.uid && !this.#exists(key) ? (before ?? {}) : {};
     this.#set(
       key,
-      record && { ...withValidStrategy(record, before), ...omitUndefined({ deletedAt, isEnded }) },
+      record && {
+        ...withValidStrategy(record, this.#lastValidStrategies.get(key)),
+        ...omitUndefined({ deletedAt, isEnded }),
+      },
     );
     this.#kept(key);
   }

@@ -12,7 +12,7 @@ for (const [name, writes, overBudgetHosts, hostCount] of [
   ["it is too large", tooLarge, 0, 1],
   ["it and the DNSEndpoint are too large", { ...tooLarge, ...refusal }, 0, 1],
   ["it is too large and reports another problem", { ...tooLarge, recordRefusals }, 0, 1],
-  ["the leader has refused hosts", tooLarge, 5, 0],
+  ["it is too large and the budget refuses further hosts", tooLarge, 5, 1],
   ["only the DNSEndpoint is too large", refusal, 0, 0],
 ] as const)
   test(`planned hosts ${hostCount > 0 ? "replace" : "do not replace"} those in the stored status if ${name}`, () => {

@@ -18,13 +18,9 @@ export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefin
   return { ...gslb, status };
 }
 
-/**
- * Prefers this replica's last planned status if the stored one may omit hosts because of its size. If the leader has refused
- * hosts, this replica must not count them as served.
- */
+/** Prefers this replica's last planned status if the stored one may omit hosts because of its size. */
 export function withCompleteStatus(gslb: Gslb, planned: GslbStatus | undefined): Gslb {
-  if (planned === undefined || (gslb.status?.overBudgetHosts ?? 0) > 0) return gslb;
-  if (!programmedSays(gslb, incompleteStatusText)) return gslb;
+  if (planned === undefined || !programmedSays(gslb, incompleteStatusText)) return gslb;
   return { ...gslb, status: { ...planned, conditions: gslb.status?.conditions ?? [] } };
 }
 

@@ -19,7 +19,7 @@ export interface GslbControllerOptions {
     ReferenceSource & {
       readonly budget?: Pick<CacheBudget, "setPlanned"> | undefined;
       readonly legacyGslbs?: Pick<Lister<Gslb>, "get">;
-      readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus">> & {
+      readonly gslbs: Partial<Pick<GslbsWithGrace, "setStatus" | "setLastValidStrategy">> & {
         readonly lister: Pick<Lister<Gslb>, "keys">;
       };
     };

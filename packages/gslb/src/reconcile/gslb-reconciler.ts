@@ -302,6 +302,7 @@ export class GslbReconciler {
     const latest = { gslb: withoutStatus, plan, exposed: snapshot.exposed, at: snapshot.now };
     this.#interrupted.delete(key);
     servePlan({ ...latest, planned: plan.records });
+    this.#options.cache.gslbs.setLastValidStrategy?.(key, admitted.strategyProblems && gslb.spec?.strategy);
     if (graceOf(gslb) === undefined) writer.write({ ...latest, span }, changes);
     else {
       writer.forget(key);
@@ -433,6 +434,7 @@ export class GslbReconciler {
     trackedHosts.remove(key);
     index.remove(key);
     this.#options.snapshots.forget(key);
+    this.#options.cache.gslbs.setLastValidStrategy?.(key, undefined);
     scheduler.forget(key);
     timers.set(key, undefined);
     writer.forget(key);

@@ -51,7 +51,9 @@ function strategyOf(policy: PublishedPolicy, { spec }: Gslb): GslbStrategy {
   const { type, weight, dnsTtlSeconds, splitBrainThresholdSeconds, ...settings } = settingsOf(policy);
   // A failover order hides the spec's primary, which applies again once the annotation is removed.
   const primaryGeoTag =
-    settings.failoverOrder === undefined ? settings.primaryGeoTag : spec?.strategy?.primaryGeoTag;
+    settings.failoverOrder === undefined
+      ? settings.primaryGeoTag
+      : (spec?.strategy?.primaryGeoTag ?? settings.primaryGeoTag);
   // Other types get their weights from an annotation.
   const optional = omitUndefined({ primaryGeoTag, weight: type === "roundRobin" ? weight : undefined });
   return { type, dnsTtlSeconds, splitBrainThresholdSeconds, ...optional };

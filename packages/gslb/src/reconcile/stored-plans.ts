@@ -7,6 +7,7 @@ import { isUpToDate } from "../status/desired-dns-endpoint.ts";
 import { isSameStatus } from "../status/same-status.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
+import { outdatedEndpointText, programmedSays } from "../text/stored-messages.ts";
 import type { DecodedObjects } from "./decoded-objects.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
 
@@ -30,8 +31,11 @@ export class StoredPlans {
   }
 
   checkStatus(old: Gslb, gslb: Gslb): void {
-    const { slices, slicing, latest } = this.#options;
+    const { slices, slicing, latest, enqueue } = this.#options;
     const key = objectKey(gslb.metadata);
+    // This decides where an invalid Gslb's last valid strategy comes from.
+    if (programmedSays(old, outdatedEndpointText) !== programmedSays(gslb, outdatedEndpointText))
+      enqueue(key);
     const plan = latest(key)?.plan;
     const job = `${key} status`;
     // If the previous check is cancelled, the old status is unverified, so compare only with the plan.

@@ -170,4 +170,39 @@ test("a Gslb that is applied again with an invalid strategy in its grace period 
   }
   assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
   assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+  await assertFailsOverAfterDeletionAndRestart(fleet);
+});
+
+async function assertFailsOverAfterDeletionAndRestart(fleet: DrainTestFleet): Promise<void> {
+  for (const tag of ["eu", "us"])
+    await fleet.complete(fleet.clusters.get(tag)!.client.delete(gslbType, ref("main")));
+  await fleet.pass(5_000);
+  await fleet.restart("eu2");
+  await fleet.pass(30_000);
+  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+}
+
+test("a grace period that is added to an invalid Gslb has the last valid strategy", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" });
+  for (const tag of ["eu", "us"]) {
+    await patchStrategy(fleet, [tag, "main"], { type: "Failover" });
+    await fleet.pass(2_000);
+    await fleet.annotate(tag, "main", { "meridian/deletion-grace": "10m" });
+  }
+  await fleet.pass(2_000);
+  await assertFailsOverAfterDeletionAndRestart(fleet);
+});
+
+test("a replica that restarted during rejected writes gets the leader's strategy once they succeed", async () => {
+  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed", eu2: "replica" });
+  const allow = rejectEndpoints(fleet);
+  for (const tag of ["eu", "us"]) await patchStrategy(fleet, [tag, "main"], { primaryGeoTag: "us" });
+  await fleet.pass(5_000);
+  await patchStrategy(fleet, ["eu", "main"], { dnsTtlSeconds: -1 });
+  await fleet.restart("eu2");
+  await fleet.pass(30_000);
+  allow();
+  await fleet.pass(40_000);
+  assert.deepEqual(fleet.answers("main"), ["us"]);
 });
