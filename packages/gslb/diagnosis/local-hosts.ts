@@ -15,6 +15,7 @@ import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
 import {
   hostsIn,
+  incompleteStatusText,
   isCacheOmission,
   outdatedEndpointText,
   rejectedHostsIn,
@@ -108,13 +109,16 @@ export function localHosts(
     ? parseObjectKey(deleted.key)
     : ((gslb ?? endpoint)?.metadata ?? {});
   const writtenAt = endpoint && lastWriteOf(endpoint);
+  // An incomplete status omits hosts of the Gslb. Those without `localtargets-` records are unhealthy.
+  const unlistedHealth =
+    programmed?.message.includes(incompleteStatusText) === true ? "Unhealthy" : undefined;
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);
     // The status omits a host that is answered with no addresses.
     const reported = statusAnswers.get(host) ?? (isEndpointOutdated ? [] : undefined);
     const addresses = answers.length > 0 ? answers.flatMap(({ targets }) => targets ?? []) : reported;
-    const health = local?.health ?? healthOf(healths.get(host), published);
+    const health = local?.health ?? healthOf(healths.get(host), published) ?? unlistedHealth;
     return {
       host,
       gslb: health === undefined ? undefined : { namespace, name },
