@@ -1,4 +1,4 @@
-import { findCondition, objectKey, parseObjectKey, type Condition } from "@meridian/kube";
+import { objectKey, parseObjectKey, type Condition } from "@meridian/kube";
 import { needsAttention } from "../src/decide/conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord } from "../src/decide/decision-record.ts";
 import { parseGslbPolicy } from "../src/decide/gslb-policy.ts";
@@ -14,10 +14,10 @@ import { hasStrategyLabel, type DnsEndpoint } from "../src/resources/dns-endpoin
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
 import {
+  hasIncompleteStatus,
+  hasOutdatedEndpoint,
   hostsIn,
-  incompleteStatusText,
   isCacheOmission,
-  outdatedEndpointText,
   rejectedHostsIn,
 } from "../src/text/stored-messages.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
@@ -81,9 +81,7 @@ export function localHosts(
   stored: DnsEndpoint | undefined,
   hasDecisions: boolean,
 ): LocalHosts {
-  const programmed = findCondition(gslb?.status?.conditions ?? [], "Programmed");
-  const isEndpointOutdated =
-    programmed?.reason === "WriteRefused" || programmed?.message.includes(outdatedEndpointText) === true;
+  const isEndpointOutdated = gslb !== undefined && hasOutdatedEndpoint(gslb);
   const endpoint = isEndpointOutdated ? undefined : stored;
   const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
   const entries = endpoint?.spec?.endpoints ?? [];
@@ -110,8 +108,7 @@ export function localHosts(
     : ((gslb ?? endpoint)?.metadata ?? {});
   const writtenAt = endpoint && lastWriteOf(endpoint);
   // An incomplete status omits hosts of the Gslb. Those without `localtargets-` records are unhealthy.
-  const unlistedHealth =
-    programmed?.message.includes(incompleteStatusText) === true ? "Unhealthy" : undefined;
+  const unlistedHealth = gslb !== undefined && hasIncompleteStatus(gslb) ? "Unhealthy" : undefined;
   const hosts = [...records].map(([host, record]): LocalHost => {
     const local = record?.local;
     const { answers, published } = storedOf(host);

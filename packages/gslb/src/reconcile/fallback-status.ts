@@ -4,7 +4,7 @@ import { canonicalName } from "../names/dns-name.ts";
 import type { ResolvedReference } from "../references/resolve-reference.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { isLegacy, isMigrated, isMigrationRequested } from "../resources/legacy-gslb.ts";
-import { incompleteStatusText, programmedSays } from "../text/stored-messages.ts";
+import { hasIncompleteStatus } from "../text/stored-messages.ts";
 
 /**
  * Gives a Gslb that a migration has just created the status of its predecessor.
@@ -20,7 +20,7 @@ export function withInheritedStatus(gslb: Gslb, readLegacy: () => Gslb | undefin
 
 /** Prefers this replica's last planned status if the stored one may omit hosts because of its size. */
 export function withCompleteStatus(gslb: Gslb, planned: GslbStatus | undefined): Gslb {
-  if (planned === undefined || !programmedSays(gslb, incompleteStatusText)) return gslb;
+  if (planned === undefined || !hasIncompleteStatus(gslb)) return gslb;
   return { ...gslb, status: { ...planned, conditions: gslb.status?.conditions ?? [] } };
 }
 

@@ -5,7 +5,7 @@ import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { parseDecisions } from "../status/decision-annotation.ts";
-import { programmedSays, outdatedEndpointText } from "../text/stored-messages.ts";
+import { hasOutdatedEndpoint } from "../text/stored-messages.ts";
 
 export interface GslbWithStrategy {
   readonly gslb: Gslb;
@@ -31,7 +31,7 @@ export function withLastValidStrategy(
   if (problems === undefined) return { gslb };
   const endpoint = readEndpoint();
   const usesPlan =
-    (endpoint === undefined || programmedSays(gslb, outdatedEndpointText)) &&
+    (endpoint === undefined || hasOutdatedEndpoint(gslb)) &&
     planned !== undefined &&
     (planned.metadata.uid === gslb.metadata.uid || graceOf(planned) !== undefined);
   const strategy = usesPlan ? planned.spec?.strategy : storedStrategy(endpoint, gslb);

@@ -7,7 +7,7 @@ import { isUpToDate } from "../status/desired-dns-endpoint.ts";
 import { isSameStatus } from "../status/same-status.ts";
 import type { SlicedWork } from "../tasks/sliced-work.ts";
 import { finish, type Steps } from "../tasks/steps.ts";
-import { outdatedEndpointText, programmedSays } from "../text/stored-messages.ts";
+import { hasOutdatedEndpoint } from "../text/stored-messages.ts";
 import type { DecodedObjects } from "./decoded-objects.ts";
 import type { PlanSlicing } from "./plan-slicing.ts";
 
@@ -34,8 +34,7 @@ export class StoredPlans {
     const { slices, slicing, latest, enqueue } = this.#options;
     const key = objectKey(gslb.metadata);
     // This decides where an invalid Gslb's last valid strategy comes from.
-    if (programmedSays(old, outdatedEndpointText) !== programmedSays(gslb, outdatedEndpointText))
-      enqueue(key);
+    if (hasOutdatedEndpoint(old) !== hasOutdatedEndpoint(gslb)) enqueue(key);
     const plan = latest(key)?.plan;
     const job = `${key} status`;
     // If the previous check is cancelled, the old status is unverified, so compare only with the plan.

@@ -72,6 +72,7 @@ export class GslbWriter {
   readonly #lag = new CacheLag();
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
+  /** The Gslbs whose whole status is rejected for its size. */
   readonly #withLargeStatus = new Set<string>();
   /** The Gslbs whose status is rejected for another reason. No condition can report that, so each gets one event. */
   readonly #withRefusedStatus = new Set<string>();

@@ -34,7 +34,7 @@ export interface Given {
   readonly holder?: string;
   readonly zones?: readonly string[];
   readonly overBudget?: string;
-  readonly writes?: Pick<GslbSnapshot, "endpointRefusal" | "isStatusTooLarge" | "recordRefusals">;
+  readonly writes?: Pick<GslbSnapshot, "endpointRefusal" | "isStatusTooLarge">;
   readonly endpointProblem?: GslbSnapshot["endpointProblem"];
   readonly recordRefusals?: GslbSnapshot["recordRefusals"];
   readonly onBackend?: () => void;

@@ -15,9 +15,16 @@ export const fewerAddressesText = "expose fewer addresses";
 export const outdatedEndpointText = "the DNSEndpoint is out of date";
 export const incompleteStatusText = "the status is incomplete";
 
-/** Whether a Gslb's `Programmed` message includes a text. */
-export function programmedSays({ status }: Gslb, text: string): boolean {
-  return findCondition(status?.conditions, "Programmed")?.message.includes(text) === true;
+/** Whether a Gslb's status reports that its DNSEndpoint could not be written. */
+export function hasOutdatedEndpoint({ status }: Gslb): boolean {
+  const { reason, message = "" } = findCondition(status?.conditions, "Programmed") ?? {};
+  return reason === "WriteRefused" || message.includes(outdatedEndpointText);
+}
+
+/** Whether a Gslb's status omits hosts or addresses because of its size. */
+export function hasIncompleteStatus({ status }: Gslb): boolean {
+  const { message = "" } = findCondition(status?.conditions, "Programmed") ?? {};
+  return message.includes(incompleteStatusText);
 }
 
 /** The permissions that a `MissingPermissions` Event lists. */

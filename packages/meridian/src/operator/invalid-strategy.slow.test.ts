@@ -22,6 +22,11 @@ async function answersAfter(fleet: DrainTestFleet, name: string, isReadyInEu: bo
   return fleet.answers(name);
 }
 
+async function assertFailsOverAndBack(fleet: DrainTestFleet): Promise<void> {
+  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
+  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+}
+
 for (const kind of ["keyed", "keyless"] as const)
   for (const invalidIn of [["eu"], ["eu", "us"]])
     test(`${kind}: hosts fail over and back while their strategy is invalid in ${invalidIn.join(" and ")}`, async () => {
@@ -33,8 +38,7 @@ for (const kind of ["keyed", "keyless"] as const)
       for (const restarted of [undefined, "eu", "eu2"]) {
         if (restarted !== undefined) await fleet.restart(restarted);
         await fleet.pass(30_000);
-        assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
-        assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+        await assertFailsOverAndBack(fleet);
         assert.deepEqual(await answersAfter(fleet, "app", false), ["us"]);
         assert.deepEqual(await answersAfter(fleet, "app", true), ["eu+us"]);
       }
@@ -93,8 +97,7 @@ for (const restarted of [[], ["eu", "eu2", "us"]])
     await fleet.pass(30_000);
     for (const tag of ["eu", "us"])
       await fleet.complete(fleet.clusters.get(tag)!.client.delete(gslbType, ref("main")));
-    assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
-    assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+    await assertFailsOverAndBack(fleet);
   });
 
 /** Makes eu's updates of DNSEndpoints fail. @returns a function that ends that */
@@ -154,8 +157,7 @@ test("the last valid strategy outlasts the deletion of the DNSEndpoint", async (
   await fleet.pass(5_000);
   await fleet.restart("eu2");
   await fleet.pass(30_000);
-  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
-  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+  await assertFailsOverAndBack(fleet);
 });
 
 test("a Gslb that is applied again with an invalid strategy in its grace period keeps the previous one", async () => {
@@ -168,8 +170,7 @@ test("a Gslb that is applied again with an invalid strategy in its grace period 
     const annotations = { ...grace, "k8gb.io/exposed-ip-addresses": `192.0.2.${index + 1}` };
     await fleet.complete(createGslb(client, "main", { strategy: { type: "Failover" }, annotations }));
   }
-  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
-  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+  await assertFailsOverAndBack(fleet);
   await assertFailsOverAfterDeletionAndRestart(fleet);
 });
 
@@ -179,8 +180,7 @@ async function assertFailsOverAfterDeletionAndRestart(fleet: DrainTestFleet): Pr
   await fleet.pass(5_000);
   await fleet.restart("eu2");
   await fleet.pass(30_000);
-  assert.deepEqual(await answersAfter(fleet, "main", false), ["us"]);
-  assert.deepEqual(await answersAfter(fleet, "main", true), ["eu"]);
+  await assertFailsOverAndBack(fleet);
 }
 
 test("a grace period that is added to an invalid Gslb has the last valid strategy", async () => {

@@ -62,7 +62,7 @@ const conditions: readonly ((
 ) => ConditionOutcome | undefined | Steps<ConditionOutcome | undefined>)[] = [
   accepted,
   resolvedRefs,
-  (facts) => programmed(facts.snapshot, facts),
+  programmed,
   healthy,
   ({ hosts }) => healthChecksPassing(hosts),
   peersReachable,
