@@ -24,6 +24,7 @@ type Fault =
   | "a failover"
   | "a removed host"
   | "a deleted CRD"
+  | "rejected writes"
   | "a host outside the zones"
   | "a parent that rejects updates"
   | "a dead operator"
@@ -56,6 +57,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a lost API server", "MeridianApiServerLost", [22, 59]],
   ["a watch that is behind", "MeridianWatchBehind", [26, 59]],
   ["a deleted CRD", "MeridianCrdMissing", [22, 59]],
+  ["rejected writes", "MeridianWritesRejected", [26, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
   ["an object over the budget", "MeridianOverBudget", [26, 59]],
@@ -160,6 +162,10 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     },
     get missingCrds() {
       return present === "a deleted CRD" ? ["dnsendpoints.externaldns.k8s.io"] : [];
+    },
+    get rejectedWrites() {
+      const writes = { resource: "configmaps", object: "k8gb/a", message: "exceeded quota", count: 1 };
+      return present === "rejected writes" ? [writes] : [];
     },
     get isMuted() {
       return present === "an outdated replica";

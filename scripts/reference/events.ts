@@ -85,6 +85,18 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "A zone's DNSSEC keys were removed, but stay in use because the parent may still have the DS record. See [Security](../security.md).",
   ],
   [
+    "MissingPermissions",
+    "Warning",
+    "ConfigMap",
+    "The operator cannot start or write `meridian-fleet-state`, because it lacks the RBAC permissions that the message lists.",
+  ],
+  [
+    "WritesRejected",
+    "Warning",
+    "ConfigMap",
+    "A quota, admission policy or webhook keeps the operator from writing `meridian-fleet-state`. See the [runbook](../runbook.md#meridianwritesrejected).",
+  ],
+  [
     "DrainStarted",
     "Normal",
     "ConfigMap",

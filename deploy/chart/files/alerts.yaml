@@ -140,6 +140,14 @@ groups:
           summary: "The CRD {{ $labels.crd }} has been deleted"
           description: Its objects are gone, and the operator cannot store its results. Restore it with meridian crds | kubectl apply -f -.
           runbook_url: "docs/runbook.md#meridiancrdmissing"
+      - alert: MeridianWritesRejected
+        expr: meridian_operator_rejected_writes > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The API server rejects Meridian's writes to {{ $labels.resource }}"
+          description: Answers still follow health, but the stored state is out of date. Run meridian status for the cause.
+          runbook_url: "docs/runbook.md#meridianwritesrejected"
       - alert: MeridianReplicaMuted
         expr: meridian_operator_muted == 1
         for: 1m

@@ -43,10 +43,12 @@ export type {
   ClusterState,
   PeerAuthentication,
   PeerLinkState,
+  RejectedWrites,
   ReplicaFault,
   ZoneState,
 } from "./state/cluster-state.ts";
 export type { OverBudgetObject } from "./resources/budget-reading.ts";
+export { RejectedWriteTracker } from "./status/rejected-writes.ts";
 export { parseDecisions } from "./status/decision-annotation.ts";
 export type { Unreadable } from "./resources/stored-json.ts";
 export { parseFleetState } from "./fleet/fleet-state-object.ts";

@@ -4,10 +4,9 @@ import type { Runtime } from "@meridian/runtime";
 import type { Unreadable } from "../../src/resources/stored-json.ts";
 import { parseClusterState, type ClusterState } from "../../src/state/cluster-state.ts";
 import { isOlderOperator } from "../../src/state/leader-lease.ts";
-import { permissionsIn } from "../../src/text/stored-messages.ts";
 import { ClusterObjects } from "./cluster-objects.ts";
 import { isServerError } from "./collection.ts";
-import { newestPermissionEvent } from "./events.ts";
+import { newestStateEvent } from "./events.ts";
 import { HostIndex } from "./host-index.ts";
 import { LeaseMonitor, type OperatorLiveness } from "./lease-monitor.ts";
 import {
@@ -56,8 +55,8 @@ export class ClusterWatch {
   #search: OperatorSearch = { found: [] };
   /** The result of the last poll, as JSON. `onChange` is called only if it differs. */
   #lastPoll = "";
-  /** The newest Event about missing permissions. */
-  #permissionEvent: SeriesEvent | undefined;
+  /** The newest Event about why the state is not published. It may no longer apply. */
+  #stateEvent: SeriesEvent | undefined;
 
   constructor(
     runtime: ReaderRuntime,
@@ -101,14 +100,14 @@ export class ClusterWatch {
     return this.#failure;
   }
 
-  /** The permissions that an operator which cannot publish its state has reported in an Event. */
-  get reportedPermissions(): readonly string[] {
-    const event = this.#permissionEvent;
-    if (event === undefined || this.#objects === undefined) return [];
+  /** The Event in which an operator reports why it cannot publish its state. */
+  get publishFailure(): SeriesEvent | undefined {
+    const event = this.#stateEvent;
+    if (event === undefined || this.#objects === undefined) return undefined;
     // A running operator's Event applies only until it succeeds in writing the ConfigMap.
     const version = this.#objects.configMap?.metadata.resourceVersion;
-    if (this.#isPublishing(this.#objects) && event.regarding?.resourceVersion !== version) return [];
-    return permissionsIn(event.note);
+    const isOver = this.#isPublishing(this.#objects) && event.regarding?.resourceVersion !== version;
+    return isOver ? undefined : event;
   }
 
   /** `undefined` if the operator uses no Lease, so that one from an earlier version does not count. */
@@ -136,7 +135,7 @@ export class ClusterWatch {
     // Annotations outlive a rollback, so they are ignored if the operator is known to publish no state.
     const isStateKnown = objects.state?.isListed ?? (objects.namespaces.length === 0 && !this.isSearchDenied);
     return this.index.update(objects, {
-      hasDecisions: this.parsedState !== "missing" || !isStateKnown,
+      hasDecisions: this.parsedState !== "missing" || !isStateKnown || this.publishFailure !== undefined,
       ignoredGslbs: new Set(this.published?.ignoredGslbs),
       // k8gb serves such a DNSEndpoint until it is garbage collected.
       skipsOrphans: this.published !== undefined && objects.hasAllGslbs,
@@ -190,7 +189,7 @@ export class ClusterWatch {
   /** Replaces the previous connection's objects once the new ones are listed. */
   async #adoptWhenReady(client: KubeClient, objects: ClusterObjects, request: RequestOptions): Promise<void> {
     await Promise.all(objects.collections.map((each) => each.ready));
-    this.#permissionEvent = await newestPermissionEvent(client, { ...request, namespace: objects.namespace });
+    this.#stateEvent = await newestStateEvent(client, { ...request, namespace: objects.namespace });
     if (request.signal?.aborted === true) return;
     this.#objects = objects;
     this.#failure = undefined;
@@ -212,9 +211,9 @@ export class ClusterWatch {
         await this.#findOperator(client, request);
         if (this.#search.found.join() !== namespaces.join()) return;
       }
-      const before = this.reportedPermissions.join();
-      this.#permissionEvent = await newestPermissionEvent(client, { ...request, namespace });
-      if (!isPublishing || this.reportedPermissions.join() !== before) this.#onChange();
+      const before = this.publishFailure?.note;
+      this.#stateEvent = await newestStateEvent(client, { ...request, namespace });
+      if (!isPublishing || this.publishFailure?.note !== before) this.#onChange();
     }
   }
 

@@ -1,6 +1,5 @@
 import type { KubeClient, RequestOptions } from "@meridian/controller";
 import { seriesEventType, type SeriesEvent } from "@meridian/kube";
-import { missingPermissionsReason } from "../../src/fleet/permission-events.ts";
 import { fleetStateName } from "../../src/state/cluster-state.ts";
 import { clusterChangeIn } from "../../src/text/stored-messages.ts";
 import type { TimelineEntry } from "../fleet-model.ts";
@@ -32,14 +31,16 @@ export async function hostEvents({
     .filter(({ change }) => change === undefined || change.host === local.host);
 }
 
-/** The operator's newest Event about missing permissions. `undefined` if there is none, or if the list fails. */
-export async function newestPermissionEvent(
+/** The operator's newest Event about why it cannot publish its state. `undefined` if there is none, or if the list fails. */
+export async function newestStateEvent(
   client: KubeClient,
   options: RequestOptions & { readonly namespace: string | undefined },
 ): Promise<SeriesEvent | undefined> {
-  const fieldSelector = `reason=${missingPermissionsReason},regarding.name=${fleetStateName}`;
+  const fieldSelector = `regarding.kind=ConfigMap,regarding.name=${fleetStateName}`;
   const list = await client.list(seriesEventType, { ...options, fieldSelector }).catch(() => undefined);
-  return list?.items.toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0];
+  return list?.items
+    .filter(({ reason }) => reason === "MissingPermissions" || reason === "WritesRejected")
+    .toSorted((a, b) => (eventTime(a) < eventTime(b) ? 1 : -1))[0];
 }
 
 /** When an Event last occurred, in a form that sorts as text. k8gb sets only the deprecated fields. */

@@ -83,7 +83,7 @@ export function* setupProblems(
   subject: string,
   denied: readonly Denial[],
 ): Generator<Problem> {
-  const { objects, partialFailures, parsedState, reportedPermissions } = watch;
+  const { objects, partialFailures, parsedState, publishFailure } = watch;
   if (objects === undefined) return;
   const warning = (reason: string, message: string, remedy: string): Problem => ({
     severity: "warning",
@@ -105,7 +105,7 @@ export function* setupProblems(
       `${subject} has no Gslb or DNSEndpoint CRD`,
       "Check the context, or install the Helm chart.",
     );
-  else if (reportedPermissions.length === 0 && isUnreconciled(watch))
+  else if (publishFailure === undefined && isUnreconciled(watch))
     yield {
       severity: "error",
       reason: "NoOperator",

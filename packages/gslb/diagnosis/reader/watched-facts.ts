@@ -3,7 +3,9 @@ import { parseFleetState } from "../../src/fleet/fleet-state-object.ts";
 import { canonicalName } from "../../src/names/dns-name.ts";
 import type { Gslb } from "../../src/resources/gslb.ts";
 import { omitUndefined } from "../../src/resources/omit-undefined.ts";
+import { permissionsIn, rejectedWritesText } from "../../src/text/stored-messages.ts";
 import type { ClusterFacts } from "../cluster-facts.ts";
+import type { Problem } from "../fleet-model.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import type { Denial } from "./collection.ts";
 import { isWrongNamespace, readStatusOf, setupProblems } from "./read-problems.ts";
@@ -35,8 +37,9 @@ export function denials(
 /** The permissions that the operator lacks: from its Event if that applies, or else from its current state. */
 export function missingPermissions({ watch, published }: WatchedFacts): readonly string[] {
   const isPublishing = published !== undefined && watch?.liveness?.alive !== false;
-  const reported = watch?.reportedPermissions ?? [];
-  return isPublishing && reported.length === 0 ? published.missingPermissions : reported;
+  const event = watch?.publishFailure;
+  if (event?.reason === "MissingPermissions") return permissionsIn(event.note);
+  return isPublishing ? published.missingPermissions : [];
 }
 
 export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts {
@@ -85,8 +88,25 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
       remedy:
         "Upgrade the Helm release, or add them to the operator's roles. The operator retries with backoff, so this can be reported for up to 90 s after the fix.",
     });
+  // Missing permissions cause rejected writes too.
+  else if (facts.state === "reachable") problems.push(...rejectionProblems(watch, subject));
   if (facts.state === "reachable") problems.push(...setupProblems(watch, subject, denied));
   return { ...facts, problems: problems.map((each) => ({ ...each, cluster: name })) };
+}
+
+function rejectionProblems({ published, publishFailure }: ClusterWatch, subject: string): readonly Problem[] {
+  const problem = (severity: Problem["severity"], text: string): Problem => ({
+    severity,
+    reason: "WritesRejected",
+    message: `in ${subject}, ${text}`,
+    remedy:
+      "Exempt the operator from the quota, admission policy or webhook, or repair the webhook. This can be reported for up to 90 s after the fix.",
+  });
+  if (publishFailure?.reason === "WritesRejected")
+    return [problem("error", `the state shown here is out of date, because ${publishFailure.note}`)];
+  return (published?.rejectedWrites ?? []).map((writes) =>
+    problem(writes.resource.endsWith("/status") ? "warning" : "error", rejectedWritesText(writes)),
+  );
 }
 
 /** `basic` needs evidence: a ConfigMap without the published state, or hosts without decisions. */

@@ -106,6 +106,12 @@ export const fleetMetrics: ScrapedMetrics = {
     labelNames: ["crd"],
     collect: ({ missingCrds }, add) => missingCrds?.forEach((crd) => add({ crd }, 1)),
   },
+  meridian_operator_rejected_writes: {
+    help: "The statuses and the operator's own objects whose writes the API server keeps rejecting, by resource.",
+    labelNames: ["resource"],
+    collect: ({ rejectedWrites }, add) =>
+      rejectedWrites?.forEach(({ resource, count }) => add({ resource }, count)),
+  },
   meridian_host_removed_timestamp_seconds: {
     help: "Unix time at which a host stopped being served. Present for an hour or until the host returns, for up to 100 hosts.",
     labelNames: ["host"],

@@ -23,6 +23,7 @@ import type { Leadership } from "../replicas/leadership.ts";
 import type { ReplicaSurvey } from "../replicas/replica-survey.ts";
 import type { Watchdog } from "../replicas/watchdog.ts";
 import { FanOut } from "../reconcile/fan-out.ts";
+import type { RejectedWrites } from "../state/cluster-state.ts";
 import { ConvergenceTimer } from "./convergence-timer.ts";
 import { DelegationCounters } from "./delegation-counters.ts";
 import { GslbCounters } from "./gslb-counters.ts";
@@ -45,6 +46,7 @@ export interface ObservedParts extends Budgets {
   readonly apiContact?: Pick<ApiContact, "state">;
   readonly replicaSurvey?: Pick<ReplicaSurvey, "faults">;
   readonly cache?: Pick<ClusterCache, "budget" | "missingCrds">;
+  readonly rejectedWrites?: (() => readonly RejectedWrites[]) | undefined;
   readonly history?: {
     readonly recorder: Pick<HistoryRecorder, "removed">;
     readonly meter: Pick<TrafficMeter, "totals">;
@@ -162,6 +164,9 @@ export class Instrumentation implements GslbObserver {
       },
       get missingCrds() {
         return parts.cache?.missingCrds ?? [];
+      },
+      get rejectedWrites() {
+        return parts.rejectedWrites?.() ?? [];
       },
       get removedHosts() {
         return parts.history?.recorder.removed ?? [];

@@ -7,11 +7,10 @@ import type { Drain } from "../decide/traffic/traffic-state.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { HeartbeatReport } from "../peers/peer-monitor-state.ts";
 import type { PeerContact } from "../peers/peer-session.ts";
-import type { ReplicaFault } from "../state/cluster-state.ts";
+import type { RejectedWrites, ReplicaFault, WitnessState } from "../state/cluster-state.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import type { DelegationCounts } from "./delegation-counters.ts";
 import type { GslbCounts } from "./gslb-counters.ts";
-import type { WitnessState } from "../state/cluster-state.ts";
 
 /** The state of the session with one peer for one zone. */
 export interface PeerReading extends Omit<PeerContact, "lastResponseAtMs"> {
@@ -47,6 +46,7 @@ export interface BalancerReadings {
   readonly witnesses?: readonly WitnessState[];
   /** The names of the operator's own CRDs that do not exist. */
   readonly missingCrds?: readonly string[];
+  readonly rejectedWrites?: readonly RejectedWrites[];
   /** The hosts that were removed in the last hour and have not returned, with the time in wall-clock milliseconds. */
   readonly removedHosts?: readonly (readonly [host: string, at: number])[];
   /** How many of this replica's responses have led to each cluster. */

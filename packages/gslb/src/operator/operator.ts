@@ -98,6 +98,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
       ...parts,
       config: options.config,
       authority: options.authority,
+      rejectedWrites: options.rejectedWrites,
       zones: () => parts.servedZones.zones,
     }),
     geo: () => parts.geo.status,

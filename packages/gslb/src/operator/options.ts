@@ -5,6 +5,7 @@ import type { OperatorConfig } from "../config/operator-config.ts";
 import type { ResolveHost } from "../delegation/discovery/edge-servers.ts";
 import type { DnsKeys } from "../keys/dns-secrets.ts";
 import type { SignedZonesOptions } from "../keys/signed-zones.ts";
+import type { RejectedWrites } from "../state/cluster-state.ts";
 
 /** Options of `startOperator`. */
 export interface OperatorOptions {
@@ -27,6 +28,8 @@ export interface OperatorOptions {
   readonly hostname?: string | undefined;
   /** The RBAC permissions that `client` is denied, as `verb resource`, for the published state. */
   readonly missingPermissions?: (() => readonly string[]) | undefined;
+  /** The result of a `RejectedWriteTracker` that observes `client`, for the published state and the metrics. */
+  readonly rejectedWrites?: (() => readonly RejectedWrites[]) | undefined;
   /** Renews the Lease `meridian-operator` even without leader election, to show that the operator runs. Default: false. */
   readonly renewsLease?: boolean | undefined;
   /** Receives the controllers' metrics. */

@@ -42,7 +42,7 @@ export async function startUp(
   const { config } = options;
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
-  parts.fleetReporting.watchPermissions();
+  parts.fleetReporting.watchPublishing();
   await parts.snapshot.open(parts.cache.budget);
   watchSerials(parts, config);
   await syncCaches(runtime, parts, options);

@@ -42,6 +42,8 @@ export interface ClusterState {
   readonly ignoredGslbs?: readonly string[];
   /** Up to 10 causes for which drains stored in this cluster have no effect. Absent if none is refused. */
   readonly refusedDrains?: readonly RefusedDrains[];
+  /** The writes that the API server keeps rejecting and that no condition reports. Absent if there are none. */
+  readonly rejectedWrites?: readonly RejectedWrites[];
   /** Absent if none is configured. */
   readonly witnesses?: readonly WitnessState[];
   /** The operator's own CRDs that have been deleted. Absent if there are none. */
@@ -55,6 +57,18 @@ export interface RefusedDrains {
   readonly problem: string;
   /** The oldest three, as `namespace/name`. */
   readonly configMaps: readonly string[];
+  readonly count: number;
+}
+
+/** The rejected writes to one resource. */
+export interface RejectedWrites {
+  /** Such as `configmaps` or `gslbs.k8gb.io/status`. */
+  readonly resource: string;
+  /** The first of the objects, as `namespace/name`. */
+  readonly object: string;
+  /** The API server's message for that object. */
+  readonly message: string;
+  /** The number of objects. */
   readonly count: number;
 }
 
@@ -178,6 +192,16 @@ const stateSchema = objectOf<ClusterState>({
   ignoredGslbs: v.optional(strings),
   refusedDrains: v.optional(
     v.array(objectOf<RefusedDrains>({ problem: v.string(), configMaps: strings, count: finite })),
+  ),
+  rejectedWrites: v.optional(
+    v.array(
+      objectOf<RejectedWrites>({
+        resource: v.string(),
+        object: v.string(),
+        message: v.string(),
+        count: finite,
+      }),
+    ),
   ),
   witnesses: v.optional(
     v.array(objectOf<WitnessState>({ server: v.string(), failure: v.optional(v.string()) })),

@@ -13,6 +13,12 @@ export function isWriteRejected(error: unknown): error is StatusFailure {
   return isStatusError(error) && (rejectionCodes.includes(error.code) || isTooLarge(error.status.message));
 }
 
+/** Whether a write was rejected, or failed because an admission webhook is down, which a retry may fix. */
+export function isWriteBlocked(error: unknown): error is StatusFailure {
+  const hasFailedWebhook = isStatusError(error) && error.status.message?.includes("failed calling webhook");
+  return hasFailedWebhook === true || isWriteRejected(error);
+}
+
 export function isTooLargeWrite(error: unknown): boolean {
   return isStatusError(error) && isTooLarge(error.status.message ?? error.message);
 }

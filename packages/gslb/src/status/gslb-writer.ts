@@ -1,5 +1,5 @@
 import type { Controller, EventNote, ReconcileResult } from "@meridian/controller";
-import { findCondition, objectKey } from "@meridian/kube";
+import { findCondition, isNotFound, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { PlanChanges } from "../decide/cluster-change.ts";
@@ -15,7 +15,7 @@ import { desiredEndpoint, endpointProblem, hasEndpoint, withRecords } from "./de
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
-import { isTooLargeWrite, isWriteRejected } from "./api-errors.ts";
+import { isTooLargeWrite, isWriteBlocked } from "./api-errors.ts";
 import { smallerStatuses } from "./smaller-statuses.ts";
 import { writeController, type WritingObservers } from "./write-controller.ts";
 
@@ -201,7 +201,7 @@ export class GslbWriter {
       return isWritten;
     } catch (error) {
       if (isTooLargeWrite(error)) await this.#writeSmallerStatus(gslb, plan, signal);
-      else if (isWriteRejected(error)) this.#reportRefusedStatus(gslb, error.status.message ?? error.message);
+      else if (isWriteBlocked(error)) this.#reportRefusedStatus(gslb, error.status.message ?? error.message);
       throw error;
     }
   }
@@ -257,10 +257,11 @@ export class GslbWriter {
       );
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
-      if (!isWriteRejected(error)) throw error;
-      // A retry is unlikely to succeed, so the next plan reports the rejection in the status. A retry can come before that plan.
+      const cause = blockingCause(error);
+      if (cause === undefined) throw error;
+      // A retry is unlikely to succeed soon, so the next plan reports the rejection in the status. A retry can come before that plan.
       if (!this.#rejections.has(key)) {
-        this.#rejections.set(key, shortText(error.status.message ?? error.message));
+        this.#rejections.set(key, cause);
         this.#options.onRejectionChange(key);
       } else if (reportsProblem(plan)) await this.#writeStatus(gslb, plan, signal);
       throw error;
@@ -275,6 +276,12 @@ export class GslbWriter {
     this.#options.events.record(gslb, { type: "Warning", reason: "DNSEndpointNotOwned", message });
     throw new Error(message);
   }
+}
+
+/** Why a DNSEndpoint cannot be written until someone intervenes. `undefined` for any other failure. */
+function blockingCause(error: unknown): string | undefined {
+  if (isNotFound(error)) return "its CRD or namespace does not exist";
+  return isWriteBlocked(error) ? shortText(error.status.message ?? error.message) : undefined;
 }
 
 /** False for a plan that was made before its write was rejected. */

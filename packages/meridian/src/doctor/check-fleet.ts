@@ -27,6 +27,7 @@ const rules = new Map<string, Rule>([
   ["NoOperator", { check: "resources", causedBy: ["operator"] }],
   ["WrongNamespace", { check: "resources", causedBy: ["operator"] }],
   ["MissingPermissions", { check: "permissions" }],
+  ["WritesRejected", { check: "permissions" }],
   ["ReplicaDiffers", { check: "answers" }],
   ["PeerUnreachable", { check: "peers", causedBy: linkFaults }],
   ["PeerRelayed", { check: "peers", causedBy: linkFaults }],

@@ -38,7 +38,15 @@ import { programVersion } from "../cli/program-version.ts";
 
 export interface BalancerOptions extends Pick<
   OperatorOptions,
-  "client" | "config" | "renewsLease" | "hostname" | "tracer" | "resolveHost" | "openFile" | "proxyFor"
+  | "client"
+  | "config"
+  | "rejectedWrites"
+  | "renewsLease"
+  | "hostname"
+  | "tracer"
+  | "resolveHost"
+  | "openFile"
+  | "proxyFor"
 > {
   readonly dns: readonly Endpoint[];
   /** The source address of queries to peers and edge DNS servers. Default: chosen by the kernel. */
@@ -152,6 +160,7 @@ export async function startBalancer(
       },
       version: programVersion.version,
       missingPermissions: options.missingPermissions,
+      rejectedWrites: options.rejectedWrites,
       renewsLease: options.renewsLease,
       hostname: options.hostname,
       lastGoodGeo,

@@ -30,7 +30,9 @@ export class MissingPermissions {
       if (isAuthorized) this.#denials.delete(requestKey(subject));
       return;
     }
-    if (!this.list().includes(permission)) {
+    const oldestMs = this.#clock.monotonicMs() - expiryMs;
+    // Stops at the first match, because there can be a denial for each of thousands of Gslbs.
+    if (!this.#denials.values().some((each) => each.permission === permission && each.atMs >= oldestMs)) {
       const remedy = "grant it to the operator's ServiceAccount";
       this.#log.error("missing RBAC permission", {
         permission,

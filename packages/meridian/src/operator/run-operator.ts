@@ -10,7 +10,7 @@ import {
   type KubeClient,
 } from "@meridian/controller";
 import { everyAddress, expandWildcards, watchedFile, openDatapath } from "@meridian/dns/service/node";
-import type { OperatorConfig } from "@meridian/gslb";
+import { RejectedWriteTracker, type OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
 import {
   formatEndpoint,
@@ -86,6 +86,7 @@ async function serve(
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   const permissions = new MissingPermissions(runtime);
+  const rejections = new RejectedWriteTracker(runtime.clock, config.podNamespace);
   const system = nodeLocalSystem();
   if (options.kubeconfig === undefined) requireDefaultKubeconfig(system);
   const client = closing.use(
@@ -94,7 +95,10 @@ async function serve(
       {
         system,
         userAgent: "meridian-operator",
-        onResponse: (subject, error) => permissions.observe(subject, error),
+        onResponse(subject, error) {
+          permissions.observe(subject, error);
+          rejections.observe(subject, error);
+        },
         kubeconfig: options.kubeconfig,
         context: options.context,
       },
@@ -116,6 +120,7 @@ async function serve(
       dns: await expandWildcards(runtime.network, options.dns.length > 0 ? options.dns : [defaultDns]),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
       missingPermissions: () => permissions.list(),
+      rejectedWrites: () => rejections.list(),
       renewsLease: true,
       startsMuted: true,
       onReadyChange: (isReady) => (heap.isStarting = !isReady),

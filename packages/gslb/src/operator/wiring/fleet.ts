@@ -4,8 +4,8 @@ import { exchangeClocks } from "../../fleet/clock-exchange.ts";
 import { DrainEvents } from "../../fleet/drain-events.ts";
 import { logFlapping } from "../../fleet/flapping-log.ts";
 import { FleetStateStore } from "../../fleet/fleet-state-store.ts";
-import { reportMissingPermissions } from "../../fleet/permission-events.ts";
 import { ReportPublisher } from "../../fleet/report-publisher.ts";
+import { reportUnpublishedState } from "../../fleet/unpublished-state-events.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import type { GslbController } from "../../reconcile/gslb-controller.ts";
 import type { ReplicaSurvey } from "../../replicas/replica-survey.ts";
@@ -23,8 +23,8 @@ export interface FleetReporting {
    * after the first reconciles.
    */
   ownOutageKnown(signal: AbortSignal): Promise<void>;
-  /** Starts to report the missing permissions that the published state cannot show. Call it first. */
-  watchPermissions(): void;
+  /** Starts to report the faults that keep the state from being published. Call it first. */
+  watchPublishing(): void;
   /** Starts to persist the status and to report drains. Call it once the zones and keys are loaded. */
   start(): void;
 }
@@ -43,7 +43,7 @@ export function assembleFleetReporting(
   options: OperatorOptions,
   inputs: Inputs,
 ): FleetReporting {
-  const { client, config, missingPermissions } = options;
+  const { client, config, missingPermissions, rejectedWrites } = options;
   const { fleet, reports, peers, gslbs, events, leadership, tasks } = inputs;
   const { geoTag, podNamespace: namespace } = config;
   new ReportPublisher(inputs);
@@ -62,11 +62,13 @@ export function assembleFleetReporting(
           missingCrds,
         });
       loggedCrds = missingCrds;
+      const rejected = rejectedWrites?.() ?? [];
       const state = {
         ...describeCluster(options, inputs, before),
         ...(replicaFaults.length > 0 && { replicaFaults }),
         ...(config.witnesses && { witnesses: inputs.outside.witnesses }),
         ...(missingCrds.length > 0 && { missingCrds }),
+        ...(rejected.length > 0 && { rejectedWrites: rejected }),
       };
       return withFaultTimes(state, before, runtime.clock.now());
     },
@@ -90,12 +92,11 @@ export function assembleFleetReporting(
       const sessions = [...fleet.zones.keys()].flatMap((zone) => peers.sessions(zone));
       if (inputs.hostStates.longestDelaySeconds > 0) await reports.received(sessions, signal);
     },
-    watchPermissions() {
-      if (missingPermissions === undefined) return;
-      const unpublished = () => (isStarted && !store.isFailing ? [] : missingPermissions());
-      const resourceVersion = () => (store.isFailing ? store.resourceVersion : undefined);
-      tasks.start("report missing permissions", (signal) =>
-        reportMissingPermissions(runtime.clock, { namespace, events, unpublished, resourceVersion }, signal),
+    watchPublishing() {
+      if (missingPermissions === undefined && rejectedWrites === undefined) return;
+      const parts = { namespace, events, store, missingPermissions, rejectedWrites };
+      tasks.start("report unpublished state", (signal) =>
+        reportUnpublishedState(runtime.clock, { ...parts, isStarted: () => isStarted }, signal),
       );
     },
     start() {

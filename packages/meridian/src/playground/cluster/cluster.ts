@@ -1,7 +1,7 @@
 import { requestBodyBytesMax } from "@meridian/apiserver";
-import { KubeClient, meterRequests } from "@meridian/controller";
+import { KubeClient, meterRequests, type ApiError, type RequestSubject } from "@meridian/controller";
 import type { Authority } from "@meridian/dns";
-import { parseOperatorConfig, type Operator } from "@meridian/gslb";
+import { parseOperatorConfig, RejectedWriteTracker, type Operator } from "@meridian/gslb";
 import { ClosingStack, type Endpoint, type Runtime } from "@meridian/runtime";
 import { Registry } from "prom-client";
 import { MeridianError } from "../../meridian-error.ts";
@@ -74,7 +74,11 @@ async function assemble(
   const { admin, operatorConnection } = await startControlPlane(runtime, controlPlane, closing);
 
   const permissions = new MissingPermissions(runtime);
-  const onResponse = permissions.observe.bind(permissions);
+  const rejections = new RejectedWriteTracker(runtime.clock, config.podNamespace);
+  const onResponse = (subject: RequestSubject, error?: ApiError): void => {
+    permissions.observe(subject, error);
+    rejections.observe(subject, error);
+  };
   const client = options.rbac
     ? closing.use(new KubeClient(metered, { ...operatorConnection, onResponse }))
     : admin;
@@ -88,6 +92,7 @@ async function assemble(
       dns: [options.dns],
       from: options.dns.address,
       missingPermissions: () => permissions.list(),
+      rejectedWrites: () => rejections.list(),
     },
     closing,
   );

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { dnsEndpointType, gslbType, readFleet, type Gslb } from "@meridian/gslb";
+import { configMapType, findCondition, type ResourceType } from "@meridian/kube";
+import { setBackendReady } from "../testdata/demo-objects.ts";
+import { playgroundFleet } from "../testdata/playground-fleet.ts";
+
+const webhookType: ResourceType<{ metadata: { name: string }; webhooks: readonly object[] }> = {
+  group: "admissionregistration.k8s.io",
+  version: "v1",
+  kind: "ValidatingWebhookConfiguration",
+  plural: "validatingwebhookconfigurations",
+  namespaced: false,
+};
+const crdType: ResourceType = {
+  group: "apiextensions.k8s.io",
+  version: "v1",
+  kind: "CustomResourceDefinition",
+  plural: "customresourcedefinitions",
+  namespaced: false,
+};
+
+async function open() {
+  const { simulation, clusters, registries } = await playgroundFleet(3, {
+    rbac: true,
+    renewsLease: true,
+  });
+  const client = () => clusters.get("eu")!.client;
+  const { runtime } = simulation.node({ name: "laptop", addresses: ["10.9.9.9"] });
+  const settle = async (action: Promise<unknown>, ms = 30_000): Promise<void> => {
+    await simulation.complete(action);
+    await simulation.run({ untilMs: simulation.nowMs + ms });
+  };
+  const status = async () =>
+    (await simulation.complete(readFleet(runtime, [{ name: "eu", client: client() }]))).fleet();
+  await settle(Promise.resolve());
+  return {
+    client,
+    settle,
+    status,
+    /** Registers a webhook that is down. */
+    block(resource: string) {
+      const rules = [
+        { apiGroups: ["*"], apiVersions: ["*"], operations: ["CREATE", "UPDATE"], resources: [resource] },
+      ];
+      const webhook = {
+        name: "policy.example.com",
+        clientConfig: { url: "https://127.0.10.200:9" },
+        rules,
+        sideEffects: "None",
+        admissionReviewVersions: ["v1"],
+      };
+      const configuration = { metadata: { name: "policy" }, webhooks: [webhook] };
+      return settle(client().create(webhookType, configuration), 0);
+    },
+    unblock: () => settle(client().delete(webhookType, { name: "policy" }), 120_000),
+    setReady: (isReady: boolean) => settle(setBackendReady(client(), "failover", isReady)),
+    async rejections() {
+      const { problems } = await status();
+      return problems
+        .filter(({ reason }) => reason === "WritesRejected")
+        .map(({ severity, message }) => `${severity}: ${message}`);
+    },
+    async reasons(...types: readonly string[]) {
+      const gslb = await simulation.complete(
+        client().get<Gslb>(gslbType, { namespace: "demo", name: "failover" }),
+      );
+      return types.map((type) => findCondition(gslb.status?.conditions ?? [], type)?.reason);
+    },
+    metric: () =>
+      simulation.complete(registries.get("eu")!.getSingleMetricAsString("meridian_operator_rejected_writes")),
+  };
+}
+
+test("rejected statuses are reported until they are written", async () => {
+  const { block, unblock, setReady, rejections, metric } = await open();
+  await block("gslbs/status");
+  await setReady(false);
+  assert.match(
+    (await rejections()).join("\n"),
+    /^warning: in eu, the API server rejects writes to gslbs.k8gb.io\/status \(demo\/failover\): .*failed calling webhook.*$/,
+  );
+  assert.match(await metric(), /\{resource="gslbs.k8gb.io\/status"\} 1$/);
+  await unblock();
+  assert.deepEqual(await rejections(), []);
+  assert.doesNotMatch(await metric(), /\{resource=/);
+});
+
+test("rejected ConfigMaps are reported each time, although the state cannot be published", async () => {
+  const { block, unblock, setReady, rejections } = await open();
+  for (const isReady of [false, true]) {
+    await block("configmaps");
+    await setReady(isReady);
+    assert.match(
+      (await rejections()).join("\n"),
+      /^error: in eu, the state shown here is out of date, because the API server rejects writes to configmaps \(k8gb\/.*$/,
+    );
+    await unblock();
+    assert.deepEqual(await rejections(), [], "although the Event remains");
+  }
+});
+
+test("an operator that cannot create its state is not taken for k8gb", async () => {
+  const { client, settle, block, status, rejections } = await open();
+  await block("configmaps");
+  await settle(client().delete(configMapType, { namespace: "k8gb", name: "meridian-fleet-state" }));
+  assert.equal((await status()).clusters.find(({ name }) => name === "eu")?.detail, "full");
+  assert.equal((await rejections()).length, 1);
+});
+
+for (const cause of ["a webhook is down", "the CRD is missing"])
+  test(`conditions follow health while the DNSEndpoint cannot be written, because ${cause}`, async () => {
+    const { client, settle, block, setReady, reasons, rejections } = await open();
+    const { plural, group } = dnsEndpointType;
+    if (cause === "a webhook is down") await block(plural);
+    else await settle(client().delete(crdType, { name: `${plural}.${group}` }));
+    await setReady(false);
+    assert.deepEqual(await reasons("Healthy", "Programmed"), ["Unhealthy", "WriteRefused"]);
+    await setReady(true);
+    assert.deepEqual(await reasons("Healthy"), ["Healthy"]);
+    assert.deepEqual(await rejections(), [], "the condition reports it");
+  });
