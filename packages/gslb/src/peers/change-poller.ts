@@ -32,8 +32,8 @@ export class ChangePoller {
     this.#queryHosts = queryHosts;
   }
 
-  /** Call it when an SOA query has returned a new serial. A NOTIFY is not enough, because it may be forged. */
-  onNewSerial(): void {
+  /** Call it when an SOA query has returned a new serial, or none after a NOTIFY. A NOTIFY alone may be forged. */
+  onChange(): void {
     const { runtime, tasks } = this.#context;
     this.#untilMs = runtime.clock.monotonicMs() + durationMs;
     if (this.#isRunning) return;

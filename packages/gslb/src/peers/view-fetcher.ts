@@ -231,7 +231,8 @@ export class ViewFetcher {
     if (check.kind !== "not transferable") return;
     if (check.serial === undefined) {
       // A peer that cannot store a serial still reports its changes. Only a signed NOTIFY may cost a query per host.
-      if (!hasSignedNotify || !check.isAuthenticated || fetch.mode !== "polling") return;
+      if (fetch.mode !== "polling") return;
+      if (!hasSignedNotify || !check.isAuthenticated) return this.#changes.onChange();
       options.onEvent?.("hostPoll");
       await this.#queryAllHosts();
       return;
@@ -246,7 +247,7 @@ export class ViewFetcher {
   async #pollSerial(serial: number): Promise<void> {
     const { runtime, options, dispatch } = this.#context;
     const last = this.#serialPoll?.serial === serial ? this.#serialPoll : undefined;
-    if (last === undefined) this.#changes.onNewSerial();
+    if (last === undefined) this.#changes.onChange();
     // If no host is answered, that poll may only be waiting for its timeouts.
     const isAnswering = options.views.linkOf(options.zone, options.geoTag)?.reachability === "reachable";
     if (last?.running !== undefined && !last.isOutdated && isAnswering) {

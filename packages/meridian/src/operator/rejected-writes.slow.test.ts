@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dnsEndpointType, gslbType, readFleet, type Gslb } from "@meridian/gslb";
-import { configMapType, findCondition, type ResourceType } from "@meridian/kube";
+import { badRequest, configMapType, findCondition, type ResourceType } from "@meridian/kube";
 import { setBackendReady } from "../testdata/demo-objects.ts";
+import { DrainTestFleet } from "../testdata/drain-fleet.ts";
 import { playgroundFleet } from "../testdata/playground-fleet.ts";
 
 const webhookType: ResourceType<{ metadata: { name: string }; webhooks: readonly object[] }> = {
@@ -119,4 +120,20 @@ for (const cause of ["a webhook is down", "the CRD is missing"])
     await setReady(true);
     assert.deepEqual(await reasons("Healthy"), ["Healthy"]);
     assert.deepEqual(await rejections(), [], "the condition reports it");
+  });
+
+for (const kind of ["keyed", "keyless"] as const)
+  test(`a ${kind} peer follows within 2 s while the serial cannot be stored`, async () => {
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind });
+    const { client } = fleet.clusters.get("eu")!;
+    const update = client.update.bind(client);
+    const rejectConfigMaps: typeof update = (type, ...rest) =>
+      type.kind === "ConfigMap" ? Promise.reject(badRequest("denied by policy")) : update(type, ...rest);
+    Object.assign(client, { update: rejectConfigMaps });
+    for (const isReady of [false, true, false, true, false]) {
+      await fleet.setReady("eu", "main", isReady);
+      await fleet.pass(2_000);
+      assert.deepEqual(fleet.answers("main"), [isReady ? "eu" : "us"]);
+      await fleet.pass(15_000);
+    }
   });
