@@ -195,6 +195,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The deleted Gslb whose answers the object shows, and the start and end of its [grace period](../guards.md).",
     ],
     [
+      "meridian/unsaved",
+      "Lease",
+      "The [standing](../agreement.md#where-the-standing-is-stored) ConfigMaps that the leader has not managed to write yet.",
+    ],
+    [
       "meridian/drain-name-server",
       "ConfigMap",
       "`true` if a drain [includes the name server](../drain.md#drain-the-name-server-too). You can also set it yourself.",

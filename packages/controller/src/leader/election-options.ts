@@ -18,6 +18,8 @@ export interface LeaderElectionOptions {
   readonly renewDeadlineMs?: number;
   /** The interval between renewals. Acquisition is retried after 1 to 2.2 times this. Default 2,000. */
   readonly retryPeriodMs?: number;
+  /** Returns annotations to set on the Lease with each renewal. Those whose value is `undefined` are removed. */
+  readonly annotations?: () => Readonly<Record<string, string | undefined>>;
   /** An `EventRecorder`, which records Events on the Lease when this candidate starts and stops leading. */
   readonly events?: { record(about: KubeObject, note: EventNote): void };
 }

@@ -56,6 +56,21 @@ test("a leader renews without reading, and a candidate only reads", async () => 
   assert.equal(harness.holder, leader.elector.identity);
 });
 
+test("the leader's annotations reach other candidates, and leave other annotations alone", async () => {
+  const harness = await ElectionHarness.start();
+  let note: string | undefined = "busy";
+  harness.run(harness.machine("a", "10.0.0.2"), { annotations: () => ({ note }) });
+  await harness.pass(1_000);
+  const { elector } = harness.run(harness.machine("b", "10.0.0.3"));
+  const lease = harness.lease!;
+  harness.apiServer.put({ ...lease, metadata: { ...lease.metadata, annotations: { team: "dns" } } });
+  await harness.pass(10_000);
+  assert.deepEqual(elector.annotations, { team: "dns", note: "busy" });
+  note = undefined;
+  await harness.pass(10_000);
+  assert.deepEqual(elector.annotations, { team: "dns" });
+});
+
 test("an external update of the Lease causes a read, not a loss of leadership", async () => {
   const harness = await ElectionHarness.start();
   const leader = harness.run(harness.machine("a", "10.0.0.2"));

@@ -6,7 +6,7 @@ import { ControllerError } from "../controller-error.ts";
 import { electionTimes, retryJitter } from "./election-options.ts";
 import type { ElectionTimes, LeaderElectionOptions } from "./election-options.ts";
 import { RenewableTerm, sinceMs, type LeaderTerm } from "./leader-term.ts";
-import { nextStep, emptyLeaseView, released, viewAfter } from "./lease-record.ts";
+import { annotated, nextStep, emptyLeaseView, released, viewAfter } from "./lease-record.ts";
 import type { Candidate, LeaseView, Moment } from "./lease-record.ts";
 
 /** The parts of the runtime that leader election uses. */
@@ -79,6 +79,11 @@ export class LeaderElector {
   /** When this candidate last saw the Lease change, as by a renewal, in monotonic milliseconds. */
   get leaseChangedAtMs(): number {
     return this.#view.unchangedSinceMs;
+  }
+
+  /** The Lease's annotations, as last read or written. */
+  get annotations(): Readonly<Record<string, string>> {
+    return this.#view.lease?.metadata.annotations ?? {};
   }
 
   get status(): LeaderStatus {
@@ -233,12 +238,13 @@ export class LeaderElector {
     const sent = this.#moment();
     const step = nextStep(this.#view, this.#candidate, sent);
     if (step.do === "wait") return;
-    const { client } = this.#options;
+    const { client, annotations } = this.#options;
+    const lease = annotations === undefined ? step.lease : annotated(step.lease, annotations());
     this.#writeUnconfirmed = true;
     this.#observe(
       step.do === "create"
-        ? await client.create<Lease>(leaseType, step.lease, request)
-        : await client.update<Lease>(leaseType, step.lease, request),
+        ? await client.create<Lease>(leaseType, lease, request)
+        : await client.update<Lease>(leaseType, lease, request),
     );
     this.#writeUnconfirmed = false;
     if (this.#view.record?.holderIdentity === this.identity) this.#renewed = sent;

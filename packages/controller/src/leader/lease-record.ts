@@ -88,6 +88,18 @@ export function released(view: LeaseView, candidate: Candidate, now: Moment): Le
   return { ...lease, spec };
 }
 
+/** Sets annotations on a Lease, and removes those whose value is `undefined`. */
+export function annotated(lease: Lease, changes: Readonly<Record<string, string | undefined>>): Lease {
+  const { annotations, ...metadata } = lease.metadata;
+  const entries = Object.entries({ ...annotations, ...changes }).filter(
+    (entry): entry is [string, string] => entry[1] !== undefined,
+  );
+  return {
+    ...lease,
+    metadata: entries.length === 0 ? metadata : { ...metadata, annotations: Object.fromEntries(entries) },
+  };
+}
+
 /** `leaseTransitions` is an int32. */
 const transitionsEnd = 2 ** 31;
 

@@ -18,6 +18,9 @@ export interface LeadershipOptions {
 /** The delay before this replica rejoins the election after losing leadership. */
 const rejoinDelayMs = 2_000;
 
+/** On the Lease: the leader's `unsaved`, separated by commas. */
+const unsavedAnnotation = "meridian/unsaved";
+
 interface LeadershipEvents {
   /** This replica has become the leader, and must finish what the previous one left unwritten. */
   elected: [];
@@ -31,6 +34,8 @@ interface LeadershipEvents {
  * Having no leader during an API server outage withdraws no records, since nothing could be written anyway.
  */
 export class Leadership extends EventEmitter<LeadershipEvents> {
+  /** The ConfigMaps whose last write has failed or is in progress. The leader lists them on the Lease. */
+  readonly unsaved: Set<string> = new Set();
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #elector: LeaderElector | undefined;
   #term: LeaderTerm | undefined;
@@ -38,8 +43,10 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadershipOptions) {
     super();
     this.#runtime = runtime;
+    const annotations = () => ({ [unsavedAnnotation]: [...this.unsaved].join() || undefined });
     this.#elector =
-      options.election && new LeaderElector(runtime, { ...options.election, name: operatorLeaseName });
+      options.election &&
+      new LeaderElector(runtime, { ...options.election, name: operatorLeaseName, annotations });
   }
 
   get isLeading(): boolean {
@@ -52,6 +59,11 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     return holder === undefined || holder === this.#elector?.identity
       ? undefined
       : this.#elector?.leaseChangedAtMs;
+  }
+
+  /** Whether the leader had unsaved changes to a ConfigMap when it last renewed the Lease. */
+  isUnsavedByLeader(configMap: string): boolean {
+    return this.#elector?.annotations[unsavedAnnotation]?.split(",").includes(configMap) === true;
   }
 
   /** Takes part in the election until the signal aborts, then releases the Lease. */

@@ -9,10 +9,14 @@ import { FakeObjects } from "../testdata/fake-objects.ts";
 import { textHash } from "../text/text-hash.ts";
 import { StandingStore, type StandingStoreOptions } from "./standing-store.ts";
 
+function fakeLeadership(state: { isLeading: boolean; otherLeaderSeenAtMs: number }) {
+  return Object.assign(new EventEmitter(), state, { unsaved: new Set(), isUnsavedByLeader: () => false });
+}
+
 test("a follower keeps nothing of a host that was deleted before the leader stored it", () => {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "follower", addresses: [] });
   const otherLeaderSeenAtMs = runtime.clock.monotonicMs() + 3_000;
-  const leadership = Object.assign(new EventEmitter(), { isLeading: false, otherLeaderSeenAtMs });
+  const leadership = fakeLeadership({ isLeading: false, otherLeaderSeenAtMs });
   const options = { client: new FakeObjects().client, namespace: "k8gb", leadership };
   const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);
   store.set("host", "app.example.com", { own: {}, event: 0 });
@@ -26,7 +30,7 @@ function following(t: TestContext) {
   const host = "app.example.com";
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "follower", addresses: [] });
-  const leadership = Object.assign(new EventEmitter(), { isLeading: false, otherLeaderSeenAtMs: -Infinity });
+  const leadership = fakeLeadership({ isLeading: false, otherLeaderSeenAtMs: -Infinity });
   const options = { client: new FakeObjects().client, namespace: "k8gb", leadership };
   const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);
   const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
@@ -108,7 +112,7 @@ function overfilled(isLeading: boolean) {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "replica", addresses: [] });
   const otherLeaderSeenAtMs = runtime.clock.monotonicMs() + 3_000;
-  const leadership = Object.assign(new EventEmitter(), { isLeading, otherLeaderSeenAtMs });
+  const leadership = fakeLeadership({ isLeading, otherLeaderSeenAtMs });
   const server = new FakeObjects();
   const options = { client: server.client, namespace: "k8gb", leadership };
   const store = new StandingStore(runtime, options as unknown as StandingStoreOptions);

@@ -155,13 +155,15 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
   /** Adopts the leader's changes that are due, and undoes this replica's own if the leader has not made them in time. Call it periodically. */
   followLeader(): void {
-    const seenAtMs = this.#options.leadership.otherLeaderSeenAtMs ?? -Infinity;
+    const { leadership } = this.#options;
+    const seenAtMs = leadership.otherLeaderSeenAtMs ?? -Infinity;
     const isLeaderLost = seenAtMs < this.#runtime.clock.monotonicMs() - leaderLostMs;
-    for (const shard of this.#shards.values()) {
+    for (const [name, shard] of this.#shards) {
       this.#adoptDue(shard, this.#runtime.clock.monotonicMs());
+      // A leader that cannot store its changes may well have made the same ones.
+      const checkedUntilMs = leadership.isUnsavedByLeader(name) ? -Infinity : seenAtMs - leaderLagMs;
       for (const [key, sinceMs] of [...shard.unsavedSinceMs]) {
-        if (sinceMs >= seenAtMs - leaderLagMs || mayBeOmitted(shard, key) || shard.adoptAtMs.has(key))
-          continue;
+        if (sinceMs >= checkedUntilMs || mayBeOmitted(shard, key) || shard.adoptAtMs.has(key)) continue;
         // Only a change of the stored entry removes the key again, so a deleted host would keep it forever.
         if (shard.stored.has(key)) shard.overruled.add(key);
         this.#adopt(shard, key);
@@ -249,7 +251,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   async #write(name: string, signal: AbortSignal): Promise<void> {
     const { client, namespace, leadership } = this.#options;
     const shard = this.#shard(name);
-    if (!leadership.isLeading && shard.isForced !== true) return;
+    if (!leadership.isLeading && shard.isForced !== true) return void leadership.unsaved.delete(name);
+    leadership.unsaved.add(name);
     shard.isForced = false;
     this.#adoptDue(shard, Infinity);
     const written = new Map(shard.entries);
@@ -271,6 +274,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}${fullField}}` },
     };
     await createOrUpdate(client, configMapType, { desired, signal });
+    leadership.unsaved.delete(name);
     shard.stored = written;
     shard.isFull = isFull;
     for (const key of shard.unsavedSinceMs.keys())

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { KubeClient } from "@meridian/controller";
 import { dnsEndpointType, gslbType, readFleet, type Gslb } from "@meridian/gslb";
 import { badRequest, configMapType, findCondition, type ResourceType } from "@meridian/kube";
 import { setBackendReady } from "../testdata/demo-objects.ts";
@@ -122,18 +123,43 @@ for (const cause of ["a webhook is down", "the CRD is missing"])
     assert.deepEqual(await rejections(), [], "the condition reports it");
   });
 
+/** @returns a function that allows the writes again */
+function rejectConfigMaps(client: KubeClient): () => void {
+  const allowed = { create: client.create.bind(client), update: client.update.bind(client) };
+  const rejecting =
+    (write: typeof allowed.update): typeof write =>
+    (type, ...rest) =>
+      type.kind === "ConfigMap" ? Promise.reject(badRequest("denied by policy")) : write(type, ...rest);
+  Object.assign(client, { create: rejecting(allowed.create), update: rejecting(allowed.update) });
+  return () => Object.assign(client, allowed);
+}
+
 for (const kind of ["keyed", "keyless"] as const)
   test(`a ${kind} peer follows within 2 s while the serial cannot be stored`, async () => {
     const fleet = await DrainTestFleet.open({ eu: kind, us: kind });
-    const { client } = fleet.clusters.get("eu")!;
-    const update = client.update.bind(client);
-    const rejectConfigMaps: typeof update = (type, ...rest) =>
-      type.kind === "ConfigMap" ? Promise.reject(badRequest("denied by policy")) : update(type, ...rest);
-    Object.assign(client, { update: rejectConfigMaps });
+    rejectConfigMaps(fleet.clusters.get("eu")!.client);
     for (const isReady of [false, true, false, true, false]) {
       await fleet.setReady("eu", "main", isReady);
       await fleet.pass(2_000);
       assert.deepEqual(fleet.answers("main"), [isReady ? "eu" : "us"]);
       await fleet.pass(15_000);
     }
+  });
+
+for (const kind of ["keyed", "keyless"] as const)
+  test(`${kind} replicas keep the same failback delay while the standing cannot be stored`, async () => {
+    const delay = { "meridian/failback-delay": "60s" };
+    const fleet = await DrainTestFleet.open({ eu: kind, us: kind, eu2: "replica" }, delay);
+    const allow = ["eu", "eu2"].map((name) => rejectConfigMaps(fleet.clusters.get(name)!.client));
+    await fleet.setReady("eu", "main", false);
+    await fleet.pass(20_000);
+    await fleet.setReady("eu", "main", true);
+    const answers = await fleet.answersDuring("main", async () => {
+      await fleet.pass(25_000);
+      for (const each of allow) each();
+      await fleet.pass(30_000);
+    });
+    assert.deepEqual(answers, ["us"]);
+    await fleet.pass(12_000);
+    assert.deepEqual(fleet.answers("main"), ["eu"]);
   });
