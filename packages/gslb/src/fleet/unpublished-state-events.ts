@@ -2,7 +2,7 @@ import type { EventNote, EventRecorder } from "@meridian/controller";
 import type { Clock } from "@meridian/runtime";
 import { omitUndefined } from "../resources/omit-undefined.ts";
 import { fleetStateName, type RejectedWrites } from "../state/cluster-state.ts";
-import { rejectedWritesText } from "../text/stored-messages.ts";
+import { rejectedWritesText } from "../status/rejected-writes.ts";
 import type { FleetStateStore } from "./fleet-state-store.ts";
 
 export interface UnpublishedStateOptions {

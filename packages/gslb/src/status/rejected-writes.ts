@@ -68,6 +68,12 @@ export class RejectedWriteTracker {
   }
 }
 
+/** The message of the problem and of the Event `WritesRejected`. */
+export function rejectedWritesText({ resource, object, message, count }: RejectedWrites): string {
+  const more = count > 1 ? ` and ${count - 1} more` : "";
+  return `the API server rejects writes to ${resource} (${object}${more}): ${message}`;
+}
+
 /** A policy's message can quote the object, so that of a Secret is left out. */
 function messageOf(resource: string, { code, status, message }: ApiError): string {
   return resource === "secrets" ? `HTTP ${code}` : shortText(status?.message ?? message, messageLengthMax);

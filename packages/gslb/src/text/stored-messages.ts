@@ -2,7 +2,6 @@ import { findCondition } from "@meridian/kube";
 import { cacheOmissionText, mapTruncationText } from "../resources/budget-reading.ts";
 import { minReadyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import type { RejectedWrites } from "../state/cluster-state.ts";
 
 // The only decoders of Meridian's own English. Events, conditions and the published state hold these facts only as text,
 // and released versions write and read that text, so its wording must not change.
@@ -31,12 +30,6 @@ export function hasIncompleteStatus({ status }: Gslb): boolean {
 /** The permissions that a `MissingPermissions` Event lists. */
 export function permissionsIn(message: string | undefined): readonly string[] {
   return message?.replace(/^[^:]*: /, "").split(", ") ?? [];
-}
-
-/** The message of the problem and of the Event `WritesRejected`. */
-export function rejectedWritesText({ resource, object, message, count }: RejectedWrites): string {
-  const more = count > 1 ? ` and ${count - 1} more` : "";
-  return `the API server rejects writes to ${resource} (${object}${more}): ${message}`;
 }
 
 /** The parts of a `ClustersChanged` Event, which has the form `HOST is ...: why`. */

@@ -41,7 +41,7 @@ async function open() {
     settle,
     status,
     /** Registers a webhook that is down. */
-    block(resource: string) {
+    block: (resource: string) => {
       const rules = [
         { apiGroups: ["*"], apiVersions: ["*"], operations: ["CREATE", "UPDATE"], resources: [resource] },
       ];
@@ -57,13 +57,13 @@ async function open() {
     },
     unblock: () => settle(client().delete(webhookType, { name: "policy" }), 120_000),
     setReady: (isReady: boolean) => settle(setBackendReady(client(), "failover", isReady)),
-    async rejections() {
+    rejections: async () => {
       const { problems } = await status();
       return problems
         .filter(({ reason }) => reason === "WritesRejected")
         .map(({ severity, message }) => `${severity}: ${message}`);
     },
-    async reasons(...types: readonly string[]) {
+    reasons: async (...types: readonly string[]) => {
       const gslb = await simulation.complete(
         client().get<Gslb>(gslbType, { namespace: "demo", name: "failover" }),
       );
