@@ -99,7 +99,11 @@ test("js#2665: a request that gets no response times out and is retried", async 
   await pass(29_000);
   assert.equal(requested().length, 1);
   await pass(70_000);
-  assert.deepEqual(requested(), ["list 0", "list 0", "watch 5", "watch 5"]);
+  assert.deepEqual(
+    requested(),
+    ["list 0", "list 0", "watch 5", "watch 5", 'list ""'],
+    "the last checks for a restore",
+  );
   assert.deepEqual(cache(), ["a@5"]);
 });
 

@@ -11,7 +11,7 @@ import { Reflector } from "./reflector.ts";
 interface Followed extends ScriptedHarness {
   readonly cache: Map<string, string>;
   readonly reflector: Reflector;
-  /** All requests, as `list` or `watch` with the requested version. */
+  /** All requests, as `list` or `watch` with the requested version, or as `check` if only the latest version is read. */
   readonly requested: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
 }
@@ -53,6 +53,7 @@ function follow(
     reflector,
     requested: () =>
       harness.queries("configmaps").map((query) => {
+        if (query["limit"] === "1") return "check";
         const version =
           query["continue"] === undefined ? (query["resourceVersion"] ?? '""') : query["continue"];
         return `${query["watch"] === undefined ? "list" : "watch"} ${version}`;
@@ -104,6 +105,7 @@ test("later pages use only the continue token, and the watch has bookmarks and a
   assert.deepEqual([...cache.keys()], ["a", "b", "c"]);
 });
 
+const refused = new NetworkError("Refused", "refused");
 const truncated = { send: '{"type":"MODIFIED","object":{"kind":"Conf' };
 
 /** Failures of a watch that started at version 5 and reached 6, with the requests that must follow. */
@@ -170,16 +172,24 @@ const faults: Readonly<
     requested: ["watch 5", "list 5", "watch 9"],
   },
   "refused connections, again and again": {
-    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => new NetworkError("Refused", "refused"))],
-    requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5"],
+    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => refused)],
+    requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "check"],
   },
   "a stream that fails, and then a request that fails": {
     answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed")],
-    requested: ["watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5", "check"],
   },
   "headers that never come": {
     answers: [{ steps: [later] }, { delayMs: 10 ** 9 }],
-    requested: ["watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5", "check"],
+  },
+  "an outage": {
+    answers: [{ steps: [later] }, refused, { steps: [later] }, list("5", ["a"])],
+    requested: ["watch 5", "watch 5", "check", "watch 5"],
+  },
+  "an outage that ends with a restored backup": {
+    answers: [{ steps: [later] }, refused, { open: true }, list("3", ["x"]), list("4", ["x"])],
+    requested: ["watch 5", "watch 5", "check", 'list ""', "watch 4"],
   },
   "watches that end at once": {
     answers: [{}, list("5", ["a"]), {}, list("5", ["a"])],
@@ -205,7 +215,7 @@ for (const [name, { answers, requested }] of Object.entries(faults)) {
     assert.deepEqual(followed.requested(), ["list 0", "watch 5", ...requested]);
     assert.equal(followed.reflector.connected, true);
     assert.equal(followed.openBodies(), 1, "the abandoned watch is closed");
-    assert.equal(followed.reflector.version, requested.at(-1)?.split(" ")[1]);
+    assert.equal(followed.reflector.version, requested.findLast((each) => each !== "check")?.split(" ")[1]);
   });
 }
 

@@ -1,4 +1,10 @@
-import { formatFieldSelector, parseObjectKey, StatusError, type KubeObject } from "@meridian/kube";
+import {
+  formatFieldSelector,
+  parseObjectKey,
+  StatusError,
+  tooLargeResourceVersion,
+  type KubeObject,
+} from "@meridian/kube";
 import { messageOf, type Clock, type Logger, type Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { SelectionOptions } from "../client/requests.ts";
@@ -9,6 +15,7 @@ import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { BacklogMonitor } from "./backlog-monitor.ts";
 import { backoffMs } from "./backoff.ts";
+import { compareVersions } from "./compare-versions.ts";
 import { failureOf } from "./failure.ts";
 import type {
   FailureNotice,
@@ -44,6 +51,8 @@ export class Reflector {
   #version = "";
   /** Why the cache must be listed again, until that is counted as a failure. */
   #relistCause: Error | undefined;
+  /** Whether the server has been unreachable since the cache was last known to match its history. */
+  #mayBeRestored = false;
   #abortWatch: ((reason: unknown) => void) | undefined;
   #lastActivityMs = Number.NEGATIVE_INFINITY;
   #counts = {
@@ -166,6 +175,22 @@ export class Reflector {
     return (await client.listRaw(type, { namespace, limit: 1, signal }, () => {})).resourceVersion;
   }
 
+  /**
+   * A server whose storage was restored from a backup accepts a watch from a version that it has not reached, and sends
+   * nothing until it has. So after an outage, this compares the versions, without delaying the watch.
+   */
+  async #relistIfRestored(version: string, signal: AbortSignal): Promise<void> {
+    const { client, type, mapLimit } = this.#options;
+    const query = { ...this.#selection, limit: 1, mapLimit, signal };
+    const list = await client.listRaw(type, query, () => {}).catch(() => undefined);
+    if (list === undefined) return;
+    this.#mayBeRestored = false;
+    const { resourceVersion: latest = "" } = list;
+    if (latest === "0" || (compareVersions(latest, version) ?? 0) >= 0) return;
+    this.#log.warn("the API server's resource version went back, as after a restore", { version, latest });
+    this.relist(tooLargeResourceVersion(version, latest));
+  }
+
   async #pause(
     pause: { readonly failures: number; readonly atLeastMs: number },
     signal: AbortSignal,
@@ -236,6 +261,7 @@ export class Reflector {
     const openedAtMs = this.#touch();
     this.#counts.watches++;
     this.#connected = true;
+    if (this.#mayBeRestored && place.at === "watching") void this.#relistIfRestored(place.version, signal);
     const eventsBefore = this.#counts.events + this.#counts.bookmarks;
     let ending: unknown;
     try {
@@ -367,6 +393,7 @@ export class Reflector {
     this.#state = state;
     if (effect === "replace") {
       this.#counts.replaces++;
+      this.#mayBeRestored = false;
       this.#version = state.place.version;
       this.#options.target.replace();
       this.#options.target.progressed();
@@ -392,6 +419,7 @@ export class Reflector {
     input: Extract<ReflectorInput, { readonly failure: unknown }>,
   ): void {
     this.#counts.failures++;
+    if (input.failure.kind === "unreachable") this.#mayBeRestored = true;
     if (input.failure.kind === "expired") this.#counts.expired++;
     this.#step(input);
     const { place, pause } = this.#state;
