@@ -103,9 +103,11 @@ test("a DNSEndpoint that differs in any managed field is not up to date", () => 
   assert.ok(!isUpToDate(desired, gslb, undefined));
 });
 
-test("a recreated Gslb reports that its DNSEndpoint awaits garbage collection", () => {
+test("a recreated Gslb takes over a DNSEndpoint that awaits garbage collection", () => {
   const recreated = { ...gslb, metadata: { ...gslb.metadata, uid: "u2" } };
-  assert.match(endpointProblem(desiredEndpoint(gslb, records), recreated)!, /deleted Gslb of the same name/);
+  const leftover = desiredEndpoint(gslb, records);
+  assert.equal(endpointProblem(leftover, recreated), undefined);
+  assert.deepEqual(withRecords(leftover, recreated, records), desiredEndpoint(recreated, records));
 });
 
 const predecessor: Gslb = {

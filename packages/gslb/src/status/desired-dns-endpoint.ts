@@ -1,4 +1,4 @@
-import { controllerOf, deepEqual, ownerReferenceTo } from "@meridian/kube";
+import { controllerOf, deepEqual, ownerReferenceTo, type OwnerReference } from "@meridian/kube";
 import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isDeletingOrMigrating, isLegacy, typeOfGslb } from "../resources/legacy-gslb.ts";
@@ -25,7 +25,7 @@ export function desiredEndpoint(gslb: Gslb, records: readonly DnsEndpointRecord[
 /**
  * Applies the records to a stored DNSEndpoint, and returns the same object if nothing differs. Metadata that others
  * added is kept, and so is an existing controller reference. The Gslb becomes the controller if there is none, or if it
- * is the legacy Gslb that this one replaces.
+ * replaces that controller.
  */
 export function withRecords(
   stored: DnsEndpoint,
@@ -33,7 +33,7 @@ export function withRecords(
   records: readonly DnsEndpointRecord[],
 ): DnsEndpoint {
   const owners = stored.metadata.ownerReferences ?? [];
-  const kept = owners.filter((owner) => !isPredecessor(owner, gslb));
+  const kept = owners.filter((owner) => !isReplaced(owner, gslb));
   const isControlled = kept.some(({ controller }) => controller === true);
   const metadata = {
     ...stored.metadata,
@@ -70,8 +70,13 @@ export function endpointProblem(stored: DnsEndpoint | undefined, gslb: Gslb): st
   const controller = stored === undefined ? undefined : controllerOf(stored);
   if (controller === undefined || controller.uid === gslb.metadata.uid) return undefined;
   const { namespace = "", name = "" } = gslb.metadata;
-  if (isPredecessor(controller, gslb)) return undefined;
-  if (isGslbReference(controller) && controller.name === name && isLegacy(controller) === isLegacy(gslb))
-    return `DNSEndpoint ${namespace}/${name} is controlled by a deleted Gslb of the same name; wait until it is garbage collected, or delete it`;
+  if (isReplaced(controller, gslb)) return undefined;
   return `DNSEndpoint ${namespace}/${name} is controlled by ${controller.kind} ${controller.name}; delete it or rename the Gslb`;
+}
+
+/** Whether the owner is the Gslb's legacy version, or a deleted Gslb of the same name, whose garbage collection can take any time. */
+function isReplaced(owner: OwnerReference, gslb: Gslb): boolean {
+  const { name, uid } = gslb.metadata;
+  const isSameName = isGslbReference(owner) && owner.name === name && isLegacy(owner) === isLegacy(gslb);
+  return isSameName ? owner.uid !== uid : isPredecessor(owner, gslb);
 }
