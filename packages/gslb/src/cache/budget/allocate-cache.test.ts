@@ -89,3 +89,23 @@ test("an older object that grows does not displace a Gateway, and an inflated Ga
   };
   assert.deepEqual([omitted(2e6, 1e3), omitted(1e3, 2e6)], [["DNSEndpoint"], ["Gateway"]]);
 });
+
+test("a status that is written does not swap a served Gslb for an equally large one", () => {
+  const kept = (statusBytes: number): readonly string[] => {
+    const demands = ["a/1", "a/2", "a/3"].map((key, index): CacheDemand => {
+      const served = { uses: [key], creditBytes: 0, heldBytes: 0, heldHosts: 1 };
+      return {
+        kind: "Gslb",
+        key,
+        since: 0,
+        bytes: 600e3 + (index === 0 ? statusBytes : 0),
+        usedAs: key,
+        served,
+      };
+    });
+    const namespace = { demands, gslbs: demands, bytes: 1800e3 + statusBytes, creditBytes: 0 };
+    const cutoff = allocateCache(new Map([["a", namespace]]), { limitBytes: 1e6, used: new Set() }).get("a")!;
+    return demands.filter((each) => isBeforeCutoff(each, cutoff)).map(({ key }) => key);
+  };
+  assert.deepEqual([kept(0), kept(5e3), kept(600e3)], [["a/1"], ["a/1"], ["a/2"]]);
+});

@@ -279,8 +279,14 @@ function rankOf(demand: CacheDemand, ranking: Ranking): number {
   return tier * ranksPerTier + (tiersBySize.has(tier) ? uncreditedBytes(demand) : demand.since);
 }
 
+/**
+ * A Gslb's size is rounded down to a power of two. Otherwise each status that is written would make its Gslb the largest of
+ * several equal ones, and they would take turns at being served.
+ */
 function uncreditedBytes({ bytes, served }: CacheDemand): number {
-  return Math.max(0, bytes - (served?.creditBytes ?? 0));
+  if (served === undefined) return bytes;
+  const excess = bytes - served.creditBytes;
+  return excess < 1 ? 0 : 2 ** Math.floor(Math.log2(excess));
 }
 
 function tierOf(
