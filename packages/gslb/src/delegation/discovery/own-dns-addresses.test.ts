@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Ingress, Service } from "@meridian/kube";
+import { matchesLabels, objectKey, type Ingress, type Service } from "@meridian/kube";
 import type { AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
-import { ownDnsAddresses, type OwnAddressConfig } from "./own-dns-addresses.ts";
+import { ipSourceSelector, ownDnsAddresses, type OwnAddressConfig } from "./own-dns-addresses.ts";
 
 const dnsLabels = { "app.kubernetes.io/name": "coredns" };
 
@@ -32,6 +32,12 @@ function ingress(name: string, labelled: boolean, ...ips: readonly string[]): In
 
 const pending: AddressLookupState = { state: "pending" };
 const known: AddressLookupState = { state: "known", targets: { A: ["198.51.100.1"], AAAA: [] } };
+
+function ingressSources(ingresses: readonly Ingress[]) {
+  const labelled = ingresses.filter(({ metadata }) => matchesLabels(ipSourceSelector, metadata.labels));
+  const byKey = new Map(labelled.map((each) => [objectKey(each.metadata), each]));
+  return { labelledIngresses: () => [...byKey.keys()], ingress: (key: string) => byKey.get(key) };
+}
 
 interface Case {
   readonly name: string;
@@ -135,6 +141,17 @@ const cases: readonly Case[] = [
     expect: ["10.0.0.6"],
   },
   {
+    name: "a labelled Ingress in the operator's namespace wins over a tenant's",
+    ingresses: [
+      ingress("a", true, "10.0.0.6"),
+      {
+        ...ingress("z", true, "10.0.0.5"),
+        metadata: { namespace: "k8gb", name: "z", labels: { "k8gb.io/ip-source": "true" } },
+      },
+    ],
+    expect: ["10.0.0.5"],
+  },
+  {
     name: "a labelled Ingress that has a host name",
     ingresses: [
       {
@@ -162,7 +179,7 @@ for (const { name, config = {}, services = [], ingresses = [], lookedUp = pendin
         podNamespace: "k8gb",
         ...config,
       },
-      { services: () => services, ingresses: () => ingresses, lookUp: () => lookedUp },
+      { services: () => services, ...ingressSources(ingresses), lookUp: () => lookedUp },
     );
     if (expect instanceof RegExp) assert.match(found.problem ?? "", expect);
     else assert.deepEqual(found, { addresses: expect });
@@ -174,7 +191,7 @@ test("own DNS addresses: if only the A lookup succeeds, IPv4 is used and IPv6 is
     { dnsAddresses: [], exposedAddresses: [], dnsServiceType: "LoadBalancer", podNamespace: "k8gb" },
     {
       services: () => [service(balanced, [{ ip: "10.0.0.3" }, { hostname: "lb.test" }])],
-      ingresses: () => [],
+      ...ingressSources([]),
       lookUp: () => ({ ...known, unknownFamily: "AAAA" }),
     },
   );

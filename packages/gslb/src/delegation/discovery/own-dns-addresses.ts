@@ -1,6 +1,4 @@
 import {
-  matchesLabels,
-  objectKey,
   parseLabelSelector,
   type LabelSelector,
   type Ingress,
@@ -23,8 +21,9 @@ export const ipSourceSelector: LabelSelector = parseLabelSelector("k8gb.io/ip-so
 
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
-  /** Must include the first Ingress, by key, that `ipSourceSelector` matches. */
-  readonly ingresses: () => readonly Ingress[];
+  /** The keys of the Ingresses that `ipSourceSelector` matches. */
+  readonly labelledIngresses: () => readonly string[];
+  readonly ingress: (key: string) => Ingress | undefined;
   readonly lookUp: (hostname: string) => AddressLookupState;
 }
 
@@ -40,7 +39,7 @@ export type OwnAddresses =
 
 /**
  * The external IPv4 and IPv6 addresses of this cluster's DNS server, for its glue records. Configured addresses take
- * precedence. Otherwise they come from the DNS Service's load balancer or, for other Service types, from the first
+ * precedence. Otherwise they come from the DNS Service's load balancer or, for other Service types, from an
  * Ingress labelled `k8gb.io/ip-source=true`.
  */
 export function ownDnsAddresses(config: OwnAddressConfig, sources: OwnAddressSources): OwnAddresses {
@@ -48,7 +47,7 @@ export function ownDnsAddresses(config: OwnAddressConfig, sources: OwnAddressSou
   if (config.exposedAddresses.length > 0) return found(config.exposedAddresses);
   return config.dnsServiceType === "LoadBalancer"
     ? ofDnsService(config.podNamespace, sources)
-    : ofLabelledIngress(sources);
+    : ofLabelledIngress(config.podNamespace, sources);
 }
 
 function ofDnsService(namespace: string, sources: OwnAddressSources): OwnAddresses {
@@ -95,12 +94,11 @@ function addressesOf(entry: LoadBalancerIngress, lookUp: OwnAddressSources["look
     : { problem: `failed to resolve ${hostname}: ${answer.verdict}` };
 }
 
-function ofLabelledIngress(sources: OwnAddressSources): OwnAddresses {
-  const labelled = sources
-    .ingresses()
-    .filter(({ metadata: { labels } }) => matchesLabels(ipSourceSelector, labels))
-    .sort((a, b) => (objectKey(a.metadata) < objectKey(b.metadata) ? -1 : 1));
-  const ingress = labelled[0];
+function ofLabelledIngress(operatorNamespace: string, sources: OwnAddressSources): OwnAddresses {
+  const keys = sources.labelledIngresses().toSorted();
+  // The operator's namespace wins, so that a tenant's label cannot redirect the zone.
+  const key = keys.find((each) => each.startsWith(`${operatorNamespace}/`)) ?? keys[0];
+  const ingress = key === undefined ? undefined : sources.ingress(key);
   if (ingress === undefined)
     return {
       problem:

@@ -105,11 +105,8 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
       addresses.reading(ownAddressKey, (lookUp) =>
         ownDnsAddresses(config, {
           services: (inNamespace) => cache.services.lister.list(inNamespace),
-          ingresses: () =>
-            cache
-              .matching({ kind: ingressObjects, selector: ipSourceSelector })
-              .slice(0, 1)
-              .map((key) => cache.get(ingressObjects, key)!),
+          labelledIngresses: () => cache.matching({ kind: ingressObjects, selector: ipSourceSelector }),
+          ingress: (key) => cache.get(ingressObjects, key),
           lookUp,
         }),
       ),
