@@ -26,6 +26,10 @@ interface Shard {
   /** The entries as the API server last had them. */
   stored: ReadonlyMap<string, string>;
   resourceVersion?: string | undefined;
+  /** The version that this replica's last write left. */
+  writtenVersion?: string | undefined;
+  /** When the leader last scheduled a repair, in monotonic milliseconds. */
+  repairedAtMs?: number;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
   /** Whether `stored` omits hosts that do not fit. */
@@ -51,6 +55,8 @@ const leaderLagMs = 2_000;
  * publish a failure and a new wait, which can end another cluster's failback delay.
  */
 const informerLagMs = 500;
+/** Limits the writes if something keeps overwriting a ConfigMap, such as a second operator without leader election. */
+const repairIntervalMs = 5_000;
 /** A leader that has not renewed its Lease for this long has stepped down. */
 const leaderLostMs = 10_000;
 
@@ -207,8 +213,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     const shard = this.#shard(name);
     if (shard.resourceVersion === resourceVersion) return;
     shard.resourceVersion = resourceVersion;
-    // The leader's memory is newer than the events of its own writes.
-    if (this.#isLoaded && this.#options.leadership.isLeading) return;
+    // The leader's memory is newer than any event.
+    if (this.#isLoaded && this.#options.leadership.isLeading) return this.#repair(name, shard);
     const content = parseDocument(this.#watcher.get(name)?.data?.[contentKey], document);
     if (typeof content === "string")
       return this.#runtime.log.warn("ignoring the stored standing", {
@@ -228,6 +234,15 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       } else if (this.#isLoaded && phasesDiffer(shard, key)) shard.adoptAtMs.set(key, nowMs + informerLagMs);
       else this.#adopt(shard, key);
     }
+  }
+
+  /** Undoes another writer's change, such as a restored backup, which the other replicas would adopt. */
+  #repair(name: string, shard: Shard): void {
+    const { resourceVersion, writtenVersion, repairedAtMs = -Infinity } = shard;
+    if (resourceVersion === writtenVersion || this.#options.leadership.unsaved.has(name)) return;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    this.#writer.enqueueAfter(name, Math.max(0, repairedAtMs + repairIntervalMs - nowMs));
+    shard.repairedAtMs = nowMs;
   }
 
   #adoptDue(shard: Shard, nowMs: number): void {
@@ -273,7 +288,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       metadata: { namespace, name, labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" } },
       data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}${fullField}}` },
     };
-    await createOrUpdate(client, configMapType, { desired, signal });
+    const { object } = await createOrUpdate(client, configMapType, { desired, signal });
+    shard.writtenVersion = object.metadata.resourceVersion;
     leadership.unsaved.delete(name);
     shard.stored = written;
     shard.isFull = isFull;
