@@ -280,6 +280,14 @@ function checkAccepted(
   { terminal, now }: DrainSession,
 ): void {
   const { state, namespace } = store;
+  const terminating = store.objects.find(
+    (object) => object.metadata.deletionTimestamp !== undefined && hasName(objects, object),
+  );
+  if (terminating !== undefined)
+    throw new MeridianError(
+      "RequestFailed",
+      `the drain would have no effect: ${placeOf(store, terminating)} is being deleted; remove its metadata.finalizers, and drain again`,
+    );
   if (state === undefined) {
     terminal.printError(
       `warning: the namespace ${namespace} has no valid ConfigMap ${fleetStateName}, so the cluster name cannot be checked; the drain has no effect until an operator that supports drains runs there`,
