@@ -76,7 +76,7 @@ export const events: readonly (readonly [reason: string, type: string, object: s
     "KeysRefused",
     "Warning",
     "Secret",
-    "A Secret labelled `meridian/dns-keys` is invalid. Its previous keys stay in use.",
+    "A Secret labelled `meridian/dns-keys` is invalid. Its previous keys stay in use until a restart.",
   ],
   [
     "SigningKeysKept",

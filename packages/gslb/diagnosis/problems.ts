@@ -155,6 +155,7 @@ export function fleetProblems(
     ...removalProblems(removed),
     ...own.filter(({ reason }) => reason !== "DuplicateGeoTag"),
     ...current.flatMap(drainProblems),
+    ...current.flatMap(keyProblems),
     ...peerProblems(current),
     ...witnessProblems(current),
     ...current.flatMap(replicaProblems),
@@ -195,6 +196,17 @@ function drainProblems({ name, published }: ClusterFacts): readonly Problem[] {
         "A refused drain moves no traffic. Correct it before you take the cluster down, or delete it if it is not needed.",
     };
   });
+}
+
+function keyProblems({ name, published }: ClusterFacts): readonly Problem[] {
+  return (published?.refusedSecrets ?? []).map((secret) => ({
+    severity: "warning",
+    reason: "KeysRefused",
+    cluster: name,
+    message: `the keys in the Secret ${secret} of ${name} are invalid`,
+    remedy:
+      "Correct the Secret; its KeysRefused event gives the cause. Each replica keeps the previous keys only until it restarts.",
+  }));
 }
 
 function removalProblems(removed: readonly RemovedHosts[]): readonly Problem[] {

@@ -16,7 +16,7 @@ interface OperatorFacts {
   readonly hasDecisions: boolean;
   /** The Gslbs that the operator does not cache, so that their status and DNSEndpoint are outdated. */
   readonly ignoredGslbs: ReadonlySet<string>;
-  /** Whether a DNSEndpoint whose Gslb was not found can be taken as a leftover, which the operator does not serve. */
+  /** Whether a DNSEndpoint without its Gslb, or a terminating Gslb without its DNSEndpoint, can be taken as a leftover, which the operator does not serve. */
   readonly skipsOrphans: boolean;
 }
 
@@ -119,7 +119,9 @@ export class HostIndex {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignoredDecisions.add(key);
         const gslb = objects.gslb(key);
         const isOrphan = gslb === undefined && served !== undefined && isGslbReference(controllerOf(served));
-        const isUnserved = ignoredGslbs.has(key) || (skipsOrphans && isOrphan);
+        // The operator drops a terminating Gslb with its DNSEndpoint, and leaves its status as it was.
+        const isDropped = gslb?.metadata.deletionTimestamp !== undefined && endpoint === undefined;
+        const isUnserved = ignoredGslbs.has(key) || (skipsOrphans && (isOrphan || isDropped));
         const found = isUnserved ? noHosts : localHosts(gslb, served, hasDecisions);
         const names = staticNames(served);
         return [...this.#set(key, found), ...this.#setStatic(key, names)];

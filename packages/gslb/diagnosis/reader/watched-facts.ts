@@ -134,7 +134,8 @@ function listsHost(gslb: Gslb | undefined, host: string): boolean {
 }
 
 /** Only an operator resolves a Gslb's reference to its hosts. */
-function whyNoHosts({ status }: Gslb): string {
+function whyNoHosts({ metadata, status }: Gslb): string {
+  if (metadata.deletionTimestamp !== undefined) return "it is being deleted";
   if (status === undefined) return "no operator has reconciled it";
   const failed = ["ResolvedRefs", "Accepted"]
     .map((type) => findCondition(status.conditions ?? [], type))

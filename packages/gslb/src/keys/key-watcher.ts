@@ -32,6 +32,7 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
   readonly #secrets: Informer<Secret>;
   readonly #log: Runtime["log"];
   readonly #keysBySecret = new Map<string, DnsKeys>();
+  readonly #refused = new Set<string>();
   readonly #signing = new Map<string, readonly SigningKey[]>();
   /** Zones that are still signed with keys that were removed from the Secrets. */
   readonly #kept = new Set<string>();
@@ -56,10 +57,16 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
       onAdd: (secret) => this.#load(secret),
       onUpdate: (_old, secret) => this.#load(secret),
       onDelete: (secret) => {
+        this.#refused.delete(objectKey(secret.metadata));
         if (this.#keysBySecret.delete(objectKey(secret.metadata))) this.#emitKeys(secret);
       },
     });
     this.synced = synced;
+  }
+
+  /** The invalid Secrets, as `namespace/name`, sorted. */
+  get refused(): readonly string[] {
+    return [...this.#refused].sort();
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -69,10 +76,12 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
   #load(secret: Secret): void {
     const keys = readDnsSecret(secret);
     if (typeof keys !== "string") {
+      this.#refused.delete(objectKey(secret.metadata));
       this.#keysBySecret.set(objectKey(secret.metadata), keys);
       this.#emitKeys(secret);
       return;
     }
+    this.#refused.add(objectKey(secret.metadata));
     const message = `failed to load the keys in this Secret: ${keys}`;
     this.#log.error("failed to load DNS keys from a Secret", {
       secret: objectKey(secret.metadata),

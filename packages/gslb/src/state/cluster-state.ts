@@ -42,6 +42,8 @@ export interface ClusterState {
   readonly ignoredGslbs?: readonly string[];
   /** Up to 10 causes for which drains stored in this cluster have no effect. Absent if none is refused. */
   readonly refusedDrains?: readonly RefusedDrains[];
+  /** Up to 10 Secrets whose keys are invalid, as `namespace/name`. Absent if there are none. */
+  readonly refusedSecrets?: readonly string[];
   /** The writes that the API server keeps rejecting and that no condition reports. Absent if there are none. */
   readonly rejectedWrites?: readonly RejectedWrites[];
   /** Absent if none is configured. */
@@ -193,6 +195,7 @@ const stateSchema = objectOf<ClusterState>({
   refusedDrains: v.optional(
     v.array(objectOf<RefusedDrains>({ problem: v.string(), configMaps: strings, count: finite })),
   ),
+  refusedSecrets: v.optional(strings),
   rejectedWrites: v.optional(
     v.array(
       objectOf<RejectedWrites>({

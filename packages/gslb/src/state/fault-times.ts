@@ -38,6 +38,7 @@ function* faultKeys(state: ClusterState): Generator<string> {
   if (missingPermissions.length > 0) yield faultKey("MissingPermissions", self);
   if (missingCrds !== undefined) yield faultKey("CrdMissing", self);
   if (state.refusedDrains !== undefined) yield faultKey("DrainRefused", self);
+  if (state.refusedSecrets !== undefined) yield faultKey("KeysRefused", self);
   if (state.rejectedWrites !== undefined) yield faultKey("WritesRejected", self);
   yield* overBudget.map(overBudgetKey);
   for (const { reason } of replicaFaults) yield faultKey(reason, self);

@@ -28,6 +28,7 @@ const rules = new Map<string, Rule>([
   ["WrongNamespace", { check: "resources", causedBy: ["operator"] }],
   ["MissingPermissions", { check: "permissions" }],
   ["WritesRejected", { check: "permissions" }],
+  ["KeysRefused", { check: "peers" }],
   ["ReplicaDiffers", { check: "answers" }],
   ["PeerUnreachable", { check: "peers", causedBy: linkFaults }],
   ["PeerRelayed", { check: "peers", causedBy: linkFaults }],

@@ -37,6 +37,8 @@ interface Inputs extends Sources {
   readonly replicaSurvey: Pick<ReplicaSurvey, "faults">;
 }
 
+const refusedSecretsMax = 10;
+
 /** Builds the parts that pass the fleet's status on to peers, the API server and the log. */
 export function assembleFleetReporting(
   runtime: Runtime,
@@ -63,11 +65,13 @@ export function assembleFleetReporting(
         });
       loggedCrds = missingCrds;
       const rejected = rejectedWrites?.() ?? [];
+      const refusedSecrets = inputs.keys.refused.slice(0, refusedSecretsMax);
       const state = {
         ...describeCluster(options, inputs, before),
         ...(replicaFaults.length > 0 && { replicaFaults }),
         ...(config.witnesses && { witnesses: inputs.outside.witnesses }),
         ...(missingCrds.length > 0 && { missingCrds }),
+        ...(refusedSecrets.length > 0 && { refusedSecrets }),
         ...(rejected.length > 0 && { rejectedWrites: rejected }),
       };
       return withFaultTimes(state, before, runtime.clock.now());
