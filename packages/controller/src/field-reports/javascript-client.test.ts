@@ -95,7 +95,13 @@ test("js#3020: the request timeout does not end an active watch", async () => {
 
 test("js#2665: a request that gets no response times out and is retried", async () => {
   const silence = { delayMs: 10 ** 9 };
-  const { requested, pass, cache } = scriptedInformer([silence, listOf("5", ["a@5"]), silence, watchOf()]);
+  const { requested, pass, cache } = scriptedInformer([
+    silence,
+    listOf("5", ["a@5"]),
+    silence,
+    watchOf(),
+    listOf("5", ["a@5"]),
+  ]);
   await pass(29_000);
   assert.equal(requested().length, 1);
   await pass(70_000);

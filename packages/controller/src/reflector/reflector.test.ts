@@ -106,6 +106,8 @@ test("later pages use only the continue token, and the watch has bookmarks and a
 });
 
 const refused = new NetworkError("Refused", "refused");
+/** A watch, and the latest version for the check that follows an outage. */
+const resumed = [{ open: true }, list("5", ["a"])];
 const truncated = { send: '{"type":"MODIFIED","object":{"kind":"Conf' };
 
 /** Failures of a watch that started at version 5 and reached 6, with the requests that must follow. */
@@ -172,20 +174,30 @@ const faults: Readonly<
     requested: ["watch 5", "list 5", "watch 9"],
   },
   "refused connections, again and again": {
-    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => refused)],
+    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => refused), ...resumed],
     requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "check"],
   },
   "a stream that fails, and then a request that fails": {
-    answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed")],
+    answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed"), ...resumed],
     requested: ["watch 5", "watch 5", "check"],
   },
   "headers that never come": {
-    answers: [{ steps: [later] }, { delayMs: 10 ** 9 }],
+    answers: [{ steps: [later] }, { delayMs: 10 ** 9 }, ...resumed],
     requested: ["watch 5", "watch 5", "check"],
   },
   "an outage": {
     answers: [{ steps: [later] }, refused, { steps: [later] }, list("5", ["a"])],
     requested: ["watch 5", "watch 5", "check", "watch 5"],
+  },
+  "an outage and a failed check": {
+    answers: [
+      { steps: [later] },
+      refused,
+      { open: true },
+      json(status(403, "Forbidden"), 403),
+      list("5", ["a"]),
+    ],
+    requested: ["watch 5", "watch 5", "check", "check"],
   },
   "an outage that ends with a restored backup": {
     answers: [{ steps: [later] }, refused, { open: true }, list("3", ["x"]), list("4", ["x"])],

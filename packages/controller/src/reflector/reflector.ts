@@ -181,14 +181,24 @@ export class Reflector {
    */
   async #relistIfRestored(version: string, signal: AbortSignal): Promise<void> {
     const { client, type, mapLimit } = this.#options;
+    const { watches } = this.#counts;
+    // RBAC may allow the list only with the selectors.
     const query = { ...this.#selection, limit: 1, mapLimit, signal };
-    const list = await client.listRaw(type, query, () => {}).catch(() => undefined);
-    if (list === undefined) return;
-    this.#mayBeRestored = false;
-    const { resourceVersion: latest = "" } = list;
-    if (latest === "0" || (compareVersions(latest, version) ?? 0) >= 0) return;
-    this.#log.warn("the API server's resource version went back, as after a restore", { version, latest });
-    this.relist(tooLargeResourceVersion(version, latest));
+    for (let failures = 1; this.#connected && this.#counts.watches === watches; failures++) {
+      try {
+        const { resourceVersion: latest = "" } = await client.listRaw(type, query, () => {});
+        this.#mayBeRestored = false;
+        if ((compareVersions(latest, version) ?? 0) >= 0) return;
+        this.#log.warn("the API server's resource version went back, as after a restore", {
+          version,
+          latest,
+        });
+        return this.relist(tooLargeResourceVersion(version, latest));
+      } catch {
+        if (signal.aborted) return;
+        await this.#clock.sleep(backoffMs(failures, this.#random.float()), signal).catch(() => {});
+      }
+    }
   }
 
   async #pause(
