@@ -62,7 +62,7 @@ export function readStatusOf(watch: ClusterWatch, subject: string, denied: reado
       liveness.holder === ""
         ? "its operator has stopped"
         : `its operator has not renewed its Lease since ${since}`,
-      `Check the operator's Pods and logs. After a rollback to k8gb or an older version, delete the Lease ${operatorLeaseName} and the ConfigMap ${fleetStateName}.`,
+      `Check the operator's Pods, and their logs for rejected writes. After a rollback to k8gb or an older version, delete the Lease ${operatorLeaseName} and the ConfigMap ${fleetStateName}.`,
     );
     return { ...status, problem: { ...problem, ...(since !== "" && { since }) } };
   }

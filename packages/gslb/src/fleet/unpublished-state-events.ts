@@ -20,7 +20,7 @@ const intervalMs = 3_000;
 /** Events expire, by default after an hour. */
 const repeatMs = 600_000;
 
-/** Records an Event on the ConfigMap `meridian-fleet-state` while the operator may not start, or may not write it. */
+/** Records an Event on the ConfigMap `meridian-fleet-state` while RBAC or admission control keeps the operator from starting or from writing it. */
 export async function reportUnpublishedState(
   clock: Pick<Clock, "sleep" | "monotonicMs">,
   options: UnpublishedStateOptions,

@@ -107,7 +107,7 @@ export const fleetMetrics: ScrapedMetrics = {
     collect: ({ missingCrds }, add) => missingCrds?.forEach((crd) => add({ crd }, 1)),
   },
   meridian_operator_rejected_writes: {
-    help: "The statuses and the operator's own objects whose writes the API server keeps rejecting, by resource.",
+    help: "Number of objects whose writes the API server keeps rejecting, by resource. Only statuses and the operator's own objects count.",
     labelNames: ["resource"],
     collect: ({ rejectedWrites }, add) =>
       rejectedWrites?.forEach(({ resource, count }) => add({ resource }, count)),

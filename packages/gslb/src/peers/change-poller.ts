@@ -32,7 +32,7 @@ export class ChangePoller {
     this.#queryHosts = queryHosts;
   }
 
-  /** Call it when an SOA query has returned a new serial, or none after a NOTIFY. A NOTIFY alone may be forged. */
+  /** Call it when an SOA query returns a new serial, or returns no serial after a NOTIFY. A NOTIFY alone may be forged. */
   onChange(): void {
     const { runtime, tasks } = this.#context;
     this.#untilMs = runtime.clock.monotonicMs() + durationMs;

@@ -18,7 +18,7 @@ export interface LeadershipOptions {
 /** The delay before this replica rejoins the election after losing leadership. */
 const rejoinDelayMs = 2_000;
 
-/** On the Lease: the leader's `unsaved`, separated by commas. */
+/** The Lease annotation that lists the ConfigMaps that the leader has not written yet, separated by commas. */
 const unsavedAnnotation = "meridian/unsaved";
 
 interface LeadershipEvents {

@@ -7,6 +7,7 @@ import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
 import { parseDocument, parseJson, recordOf } from "../resources/stored-json.ts";
+import { TokenBucket } from "../tasks/token-bucket.ts";
 import { textHash } from "../text/text-hash.ts";
 import { storedSchemas, type StoredKinds } from "./stored-standing.ts";
 
@@ -28,8 +29,6 @@ interface Shard {
   resourceVersion?: string | undefined;
   /** The version that this replica's last write left. */
   writtenVersion?: string | undefined;
-  /** When the leader last scheduled a repair, in monotonic milliseconds. */
-  repairedAtMs?: number;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
   /** Whether `stored` omits hosts that do not fit. */
@@ -48,6 +47,7 @@ const label = "meridian/standing";
 const contentKey = "standing.json";
 /** Enough for 10,000 hosts, and keeps each write small. */
 const shardCount = 16;
+const shardNames = Array.from({ length: shardCount }, (_, index) => `meridian-standing-${index}`);
 /** A leader that is alive has stored the same change by then, unless it saw none. */
 const leaderLagMs = 2_000;
 /**
@@ -56,7 +56,7 @@ const leaderLagMs = 2_000;
  */
 const informerLagMs = 500;
 /** Limits the writes if something keeps overwriting a ConfigMap, such as a second operator without leader election. */
-const repairIntervalMs = 5_000;
+const repairLimit = { burst: 4 * shardCount, refillMs: 5_000 };
 /** A leader that has not renewed its Lease for this long has stepped down. */
 const leaderLostMs = 10_000;
 
@@ -77,6 +77,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   readonly #options: StandingStoreOptions;
   readonly #watcher: ConfigMapWatcher;
   readonly #writer: Controller;
+  readonly #repairs: TokenBucket;
   readonly #shards = new Map<string, Shard>();
   /** The hosts of a Gslb are planned in a row and mostly have equal entries, which can then share their memory. */
   #lastEncoded = "";
@@ -88,6 +89,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     this.#runtime = runtime;
     this.#options = options;
     this.#watcher = new ConfigMapWatcher(runtime, { ...options, selector: { labelSelector: label } });
+    this.#repairs = new TokenBucket(runtime.clock, repairLimit);
     this.#writer = new Controller(runtime, {
       name: "standing",
       retryMsMax: 15_000,
@@ -205,7 +207,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       shard.resourceVersion = undefined;
       this.#writer.enqueue(name);
     }
-    for (const [name, resourceVersion] of versions) this.#readShard(name, resourceVersion);
+    // A user's copy of a ConfigMap has the label too.
+    for (const [name, resourceVersion] of versions)
+      if (shardNames.includes(name)) this.#readShard(name, resourceVersion);
     this.#isLoaded = true;
   }
 
@@ -238,11 +242,9 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
   /** Undoes another writer's change, such as a restored backup, which the other replicas would adopt. */
   #repair(name: string, shard: Shard): void {
-    const { resourceVersion, writtenVersion, repairedAtMs = -Infinity } = shard;
-    if (resourceVersion === writtenVersion || this.#options.leadership.unsaved.has(name)) return;
-    const nowMs = this.#runtime.clock.monotonicMs();
-    this.#writer.enqueueAfter(name, Math.max(0, repairedAtMs + repairIntervalMs - nowMs));
-    shard.repairedAtMs = nowMs;
+    // During a write, an event can be its result. `#write` checks again.
+    if (shard.resourceVersion === shard.writtenVersion || this.#options.leadership.unsaved.has(name)) return;
+    this.#writer.enqueueAfter(name, this.#repairs.take() ? 0 : repairLimit.refillMs);
   }
 
   #adoptDue(shard: Shard, nowMs: number): void {
@@ -288,9 +290,11 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       metadata: { namespace, name, labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" } },
       data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}${fullField}}` },
     };
+    const watchedVersion = shard.resourceVersion;
     const { object } = await createOrUpdate(client, configMapType, { desired, signal });
     shard.writtenVersion = object.metadata.resourceVersion;
     leadership.unsaved.delete(name);
+    if (shard.resourceVersion !== watchedVersion) this.#repair(name, shard);
     shard.stored = written;
     shard.isFull = isFull;
     for (const key of shard.unsavedSinceMs.keys())
@@ -315,7 +319,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 }
 
 function shardName(key: string): string {
-  return `meridian-standing-${textHash(key) % shardCount}`;
+  return shardNames[textHash(key) % shardCount]!;
 }
 
 function setEntry({ entries, parsed }: Shard, key: string, text: string | undefined): void {

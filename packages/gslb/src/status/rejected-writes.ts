@@ -74,7 +74,7 @@ export function rejectedWritesText({ resource, object, message, count }: Rejecte
   return `the API server rejects writes to ${resource} (${object}${more}): ${message}`;
 }
 
-/** A policy's message can quote the object, so that of a Secret is left out. */
+/** Omits the message for Secrets, because a policy can quote the object. */
 function messageOf(resource: string, { code, status, message }: ApiError): string {
   return resource === "secrets" ? `HTTP ${code}` : shortText(status?.message ?? message, messageLengthMax);
 }

@@ -66,17 +66,29 @@ test("an older standing ConfigMap does not end a failback delay", async () => {
   const current = await list();
   assert.notDeepEqual(current, backup);
   const answers = await fleet.answersDuring("main", async () => {
-    for (const { metadata, data } of backup) {
-      const ref = { namespace: "k8gb", name: metadata.name! };
-      await fleet.complete(client.patch(configMapType, ref, { type: "merge", body: { data } }));
+    for (const pauseMs of [1_000, 20_000]) {
+      for (const { metadata, data } of backup) {
+        const ref = { namespace: "k8gb", name: metadata.name! };
+        await fleet.complete(client.patch(configMapType, ref, { type: "merge", body: { data } }));
+      }
+      await fleet.pass(pauseMs);
     }
-    await fleet.pass(20_000);
   });
   assert.deepEqual(answers, ["us"]);
   assert.deepEqual(
     (await list()).map(({ data }) => data),
     current.map(({ data }) => data),
   );
+});
+
+test("a copy of a standing ConfigMap is left alone", async () => {
+  const { fleet, client } = await open({ "meridian/failback-delay": "manual" });
+  const { items } = await fleet.complete(client.list(configMapType, { labelSelector: "meridian/standing" }));
+  const ref = { namespace: "k8gb", name: "copy" };
+  const copy = { ...items[0]!, metadata: { ...ref, labels: { "meridian/standing": "true" } } };
+  await fleet.complete(client.create(configMapType, copy));
+  await fleet.pass(10_000);
+  assert.deepEqual((await fleet.complete(client.get(configMapType, ref))).data, copy.data);
 });
 
 test("an invalid key Secret is a problem until it is deleted", async () => {

@@ -280,8 +280,8 @@ function rankOf(demand: CacheDemand, ranking: Ranking): number {
 }
 
 /**
- * A Gslb's size is rounded down to a power of two. Otherwise each status that is written would make its Gslb the largest of
- * several equal ones, and they would take turns at being served.
+ * A Gslb's size is rounded down to a power of two, so that writing its status rarely changes the order. If that makes it the
+ * largest of several equal ones, they take turns at being served until each has its new status.
  */
 function uncreditedBytes({ bytes, served }: CacheDemand): number {
   if (served === undefined) return bytes;
