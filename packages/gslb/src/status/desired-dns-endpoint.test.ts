@@ -110,6 +110,13 @@ test("a recreated Gslb takes over a DNSEndpoint that awaits garbage collection",
   assert.deepEqual(withRecords(leftover, recreated, records), desiredEndpoint(recreated, records));
 });
 
+test("a terminating Gslb does not adopt its orphaned DNSEndpoint", () => {
+  const terminating = { ...gslb, metadata: { ...gslb.metadata, deletionTimestamp: "2026-01-01T00:00:00Z" } };
+  const desired = desiredEndpoint(gslb, records);
+  const orphan = { ...desired, metadata: { ...desired.metadata, ownerReferences: [] } };
+  assert.equal(withRecords(orphan, terminating, records), orphan);
+});
+
 const predecessor: Gslb = {
   ...gslb,
   apiVersion: "k8gb.absa.oss/v1beta1",

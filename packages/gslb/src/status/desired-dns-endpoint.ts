@@ -35,11 +35,13 @@ export function withRecords(
   const owners = stored.metadata.ownerReferences ?? [];
   const kept = owners.filter((owner) => !isReplaced(owner, gslb));
   const isControlled = kept.some(({ controller }) => controller === true);
+  // An orphan deletion removes the reference while the Gslb still exists, and that must not be undone.
+  const isTerminating = gslb.metadata.deletionTimestamp !== undefined;
   const metadata = {
     ...stored.metadata,
     labels: { ...stored.metadata.labels, ...localDnsTypeLabels },
     annotations: { ...stored.metadata.annotations, ...localDnsTypeLabels },
-    ...(isControlled && kept.length === owners.length
+    ...(isTerminating || (isControlled && kept.length === owners.length)
       ? {}
       : { ownerReferences: isControlled ? kept : [...kept, ownerReferenceTo(gslb, typeOfGslb(gslb))] }),
   };
