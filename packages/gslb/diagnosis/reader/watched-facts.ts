@@ -96,18 +96,21 @@ export function watchedFacts(watch: ClusterWatch, isLive: boolean): WatchedFacts
 }
 
 function rejectionProblems({ published, publishFailure }: ClusterWatch, subject: string): readonly Problem[] {
-  const problem = (severity: Problem["severity"], text: string): Problem => ({
-    severity,
+  const problem = (text: string): Problem => ({
+    severity: "error",
     reason: "WritesRejected",
-    message: `in ${subject}, ${text}`,
+    message: `what is shown for ${subject} may be out of date, because ${text}`,
     remedy:
       "Exempt the operator from the quota, admission policy or webhook, or repair the webhook. This can be reported for up to 90 s after the fix.",
   });
   if (publishFailure?.reason === "WritesRejected")
-    return [problem("error", `the state shown here is out of date, because ${publishFailure.note}`)];
-  return (published?.rejectedWrites ?? []).map((writes) =>
-    problem(writes.resource.endsWith("/status") ? "warning" : "error", rejectedWritesText(writes)),
-  );
+    return [
+      {
+        ...problem(publishFailure.note ?? ""),
+        ...omitUndefined({ since: publishFailure.metadata.creationTimestamp }),
+      },
+    ];
+  return (published?.rejectedWrites ?? []).map((writes) => problem(rejectedWritesText(writes)));
 }
 
 /** `basic` needs evidence: a ConfigMap without the published state, or hosts without decisions. */
