@@ -195,6 +195,11 @@ const sections: Readonly<Record<string, readonly Row[]>> = {
       "The deleted Gslb whose answers the object shows, and the start and end of its [grace period](../guards.md).",
     ],
     [
+      "meridian/saved-at",
+      "ConfigMap",
+      "When a [standing](../agreement.md#where-the-standing-is-stored) was written, so that replicas recognize an older copy.",
+    ],
+    [
       "meridian/unsaved",
       "Lease",
       "The [standing](../agreement.md#where-the-standing-is-stored) ConfigMaps that the leader has not managed to write yet.",

@@ -103,7 +103,7 @@ test("a follower that has caught up keeps its later changes after the leader has
 /** Makes a watcher report one ConfigMap. */
 function deliver(watcher: ConfigMapWatcher, metadata: ConfigMap["metadata"], content: string): void {
   Object.defineProperty(watcher, "metadata", { value: [metadata], configurable: true });
-  watcher.get = () => ({ data: { "standing.json": content } }) as unknown as ConfigMap;
+  watcher.get = () => ({ metadata, data: { "standing.json": content } }) as unknown as ConfigMap;
   watcher.emit("change");
 }
 

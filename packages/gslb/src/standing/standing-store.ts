@@ -1,5 +1,11 @@
 import { EventEmitter } from "node:events";
-import { Controller, createOrUpdate, type CollectionClient, type KubeClient } from "@meridian/controller";
+import {
+  Controller,
+  createOrUpdate,
+  withDesired,
+  type CollectionClient,
+  type KubeClient,
+} from "@meridian/controller";
 import { configMapType, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import * as v from "valibot";
@@ -29,6 +35,10 @@ interface Shard {
   resourceVersion?: string | undefined;
   /** The version that this replica's last write left. */
   writtenVersion?: string | undefined;
+  /** The `savedAtAnnotation` of `stored`. */
+  savedAt?: number;
+  /** Whether the ConfigMap has been replaced by a copy that is older than `stored`. Any replica then writes it. */
+  isRolledBack?: boolean;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
   /** Whether `stored` omits hosts that do not fit. */
@@ -45,6 +55,8 @@ interface Shard {
 
 const label = "meridian/standing";
 const contentKey = "standing.json";
+/** When the content was written, in wall-clock milliseconds. Each write increases it, also if clocks differ. */
+const savedAtAnnotation = "meridian/saved-at";
 /** Enough for 10,000 hosts, and keeps each write small. */
 const shardCount = 16;
 const shardNames = Array.from({ length: shardCount }, (_, index) => `meridian-standing-${index}`);
@@ -219,17 +231,24 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     shard.resourceVersion = resourceVersion;
     // The leader's memory is newer than any event.
     if (this.#isLoaded && this.#options.leadership.isLeading) return this.#repair(name, shard);
-    const content = parseDocument(this.#watcher.get(name)?.data?.[contentKey], document);
+    const object = this.#watcher.get(name);
+    const content = parseDocument(object?.data?.[contentKey], document);
     if (typeof content === "string")
       return this.#runtime.log.warn("ignoring the stored standing", {
         configMap: name,
         problem: content,
       });
     const before = shard.stored;
-    shard.stored = new Map(Object.entries(content.entries).map(([key, value]) => [key, this.#encode(value)]));
-    shard.isFull = content.isFull === true;
-    for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
-      if (before.get(key) === shard.stored.get(key)) continue;
+    const stored = new Map(Object.entries(content.entries).map(([key, value]) => [key, this.#encode(value)]));
+    const changed = [...new Set([...before.keys(), ...stored.keys()])].filter(
+      (key) => before.get(key) !== stored.get(key),
+    );
+    const savedAt = savedAtOf(object);
+    // After a restore, the leader may be gone or may see the older copy much later.
+    shard.isRolledBack = changed.length > 0 && savedAt > 0 && savedAt <= (shard.savedAt ?? 0);
+    if (shard.isRolledBack) return this.#writer.enqueue(name);
+    Object.assign(shard, { stored, savedAt, isFull: content.isFull === true });
+    for (const key of changed) {
       shard.overruled.delete(key);
       const nowMs = this.#runtime.clock.monotonicMs();
       if (mayBeOmitted(shard, key)) {
@@ -266,9 +285,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   }
 
   async #write(name: string, signal: AbortSignal): Promise<void> {
-    const { client, namespace, leadership } = this.#options;
+    const { leadership } = this.#options;
     const shard = this.#shard(name);
-    if (!leadership.isLeading && shard.isForced !== true) return void leadership.unsaved.delete(name);
+    const mayWrite = leadership.isLeading || shard.isForced === true || shard.isRolledBack === true;
+    if (!mayWrite) return void leadership.unsaved.delete(name);
     leadership.unsaved.add(name);
     shard.isForced = false;
     this.#adoptDue(shard, Infinity);
@@ -284,14 +304,11 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     shard.hasWarned = isFull;
     const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
     const fullField = isFull ? ',"isFull":true' : "";
-    const desired: ConfigMap = {
-      apiVersion: "v1",
-      kind: "ConfigMap",
-      metadata: { namespace, name, labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" } },
-      data: { [contentKey]: `{"format":${document.format},"entries":{${fields.join()}}${fullField}}` },
-    };
+    const content = `{"format":${document.format},"entries":{${fields.join()}}${fullField}}`;
     const watchedVersion = shard.resourceVersion;
-    const { object } = await createOrUpdate(client, configMapType, { desired, signal });
+    const object = await this.#save(name, content, signal);
+    shard.savedAt = savedAtOf(object);
+    shard.isRolledBack = false;
     shard.writtenVersion = object.metadata.resourceVersion;
     leadership.unsaved.delete(name);
     if (shard.resourceVersion !== watchedVersion) this.#repair(name, shard);
@@ -302,6 +319,30 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     // These were deleted during the write.
     for (const key of written.keys())
       if (!shard.entries.has(key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
+  }
+
+  /** Writes nothing if the ConfigMap has this content already. */
+  async #save(name: string, content: string, signal: AbortSignal): Promise<ConfigMap> {
+    const { client, namespace } = this.#options;
+    const earliest = Math.max(Math.round(this.#runtime.clock.now()), (this.#shard(name).savedAt ?? 0) + 1);
+    const objectAt = (time: number): ConfigMap => ({
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: {
+        namespace,
+        name,
+        labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" },
+        annotations: { [savedAtAnnotation]: String(time) },
+      },
+      data: { [contentKey]: content },
+    });
+    const mutate = (current: ConfigMap): ConfigMap => {
+      const time = savedAtOf(current);
+      const isSame = current.data?.[contentKey] === content;
+      return withDesired(current, objectAt(isSame ? time : Math.max(earliest, time + 1)));
+    };
+    return (await createOrUpdate(client, configMapType, { desired: objectAt(earliest), mutate, signal }))
+      .object;
   }
 
   #shard(name: string): Shard {
@@ -320,6 +361,12 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
 function shardName(key: string): string {
   return shardNames[textHash(key) % shardCount]!;
+}
+
+/** 0 if the ConfigMap has no valid time. */
+function savedAtOf(object: ConfigMap | undefined): number {
+  const text = object?.metadata.annotations?.[savedAtAnnotation] ?? "";
+  return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }
 
 function setEntry({ entries, parsed }: Shard, key: string, text: string | undefined): void {

@@ -54,32 +54,36 @@ test("a drain is refused while its ConfigMap is being deleted", async () => {
   await assert.rejects(fleet.drain("eu", { cluster: "eu" }), /no effect: .* is being deleted; remove/);
 });
 
-test("an older standing ConfigMap does not end a failback delay", async () => {
-  const { fleet, client } = await open({ "meridian/failback-delay": "manual" });
-  const selection = { namespace: "k8gb", labelSelector: "meridian/standing" };
-  const list = async () => (await fleet.complete(client.list<ConfigMap>(configMapType, selection))).items;
-  const backup = await list();
-  for (const isReady of [false, true]) {
-    await fleet.setReady("eu", "main", isReady);
-    await fleet.pass(10_000);
-  }
-  const current = await list();
-  assert.notDeepEqual(current, backup);
-  const answers = await fleet.answersDuring("main", async () => {
-    for (const pauseMs of [1_000, 20_000]) {
-      for (const { metadata, data } of backup) {
-        const ref = { namespace: "k8gb", name: metadata.name! };
-        await fleet.complete(client.patch(configMapType, ref, { type: "merge", body: { data } }));
-      }
-      await fleet.pass(pauseMs);
+for (const leader of ["runs", "has stopped"])
+  test(`an older standing ConfigMap does not end a failback delay while the leader ${leader}`, async () => {
+    const { fleet, client } = await open({ "meridian/failback-delay": "manual" });
+    const selection = { namespace: "k8gb", labelSelector: "meridian/standing" };
+    const list = async () => (await fleet.complete(client.list<ConfigMap>(configMapType, selection))).items;
+    const contents = async () => (await list()).map(({ data }) => data?.["standing.json"]);
+    const backup = await list();
+    const before = await contents();
+    for (const isReady of [false, true]) {
+      await fleet.setReady("eu", "main", isReady);
+      await fleet.pass(10_000);
     }
+    const current = await contents();
+    assert.notDeepEqual(current, before);
+    if (leader === "has stopped") await fleet.complete(fleet.clusters.get("eu")!.operator.stop());
+    const answers = await fleet.answersDuring("main", async () => {
+      for (const pauseMs of [1_000, 20_000]) {
+        for (const { metadata, data } of backup) {
+          const ref = { namespace: "k8gb", name: metadata.name! };
+          await fleet.complete(client.patch(configMapType, ref, { type: "merge", body: { data } }));
+        }
+        await fleet.pass(pauseMs);
+      }
+    });
+    assert.deepEqual(answers, ["us"]);
+    assert.deepEqual(await contents(), current);
+    const settled = await list();
+    await fleet.pass(30_000);
+    assert.deepEqual(await list(), settled, "the replicas stop writing");
   });
-  assert.deepEqual(answers, ["us"]);
-  assert.deepEqual(
-    (await list()).map(({ data }) => data),
-    current.map(({ data }) => data),
-  );
-});
 
 test("a copy of a standing ConfigMap is left alone", async () => {
   const { fleet, client } = await open({ "meridian/failback-delay": "manual" });
