@@ -99,7 +99,7 @@ function rejectionProblems({ published, publishFailure }: ClusterWatch, subject:
   const problem = (text: string): Problem => ({
     severity: "error",
     reason: "WritesRejected",
-    message: `what is shown for ${subject} may be out of date, because ${text}`,
+    message: `the report for ${subject} may be out of date, because ${text}`,
     remedy:
       "Exempt the operator from the quota, admission policy or webhook, or repair the webhook. This can be reported for up to 90 s after the fix.",
   });

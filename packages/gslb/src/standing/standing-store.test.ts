@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { EventEmitter } from "node:events";
-import type { ConfigMap } from "@meridian/kube";
+import { configMapType, type ConfigMap } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import type { Standing } from "../decide/traffic/standing.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { textHash } from "../text/text-hash.ts";
+import { savedAtOf, standingConfigMap, withSavedAt } from "./standing-config-map.ts";
 import { StandingStore, type StandingStoreOptions } from "./standing-store.ts";
 
 function fakeLeadership(state: { isLeading: boolean; otherLeaderSeenAtMs: number }) {
@@ -159,4 +160,35 @@ test("a full ConfigMap omits its largest hosts, and a follower keeps its own ent
 test("hosts with equal entries share one parsed value", () => {
   const { store, small, large } = overfilled(true);
   assert.equal(new Set([...large, small].map((host) => store.get("host", host))).size, 2);
+});
+
+test("a follower undoes an older copy, unless the ConfigMap has been written since", async (t) => {
+  const ref = { namespace: "k8gb", name: "meridian-standing-0" };
+  const versionAt = (savedAt: number): ConfigMap => {
+    const entries = new Map([["host/app.test", JSON.stringify({ own: {}, event: savedAt })]]);
+    return withSavedAt(standingConfigMap(ref, { entries, isFull: false }), savedAt);
+  };
+  const run = t.mock.method(ConfigMapWatcher.prototype, "run", async () => {});
+  for (const [live, expected] of [
+    [1, 2],
+    [3, 3],
+  ] as const) {
+    const simulation = new Simulation({ seed: 1 });
+    const { runtime } = simulation.node({ name: "follower", addresses: [] });
+    const server = new FakeObjects();
+    await server.client.create(configMapType, versionAt(live));
+    const leadership = fakeLeadership({ isLeading: false, otherLeaderSeenAtMs: -Infinity });
+    const options = { client: server.client, namespace: "k8gb", leadership };
+    void new StandingStore(runtime, options as unknown as StandingStoreOptions).run(
+      new AbortController().signal,
+    );
+    const watcher = run.mock.calls.at(-1)!.this as ConfigMapWatcher;
+    for (const savedAt of [2, 1]) {
+      const { metadata, data } = versionAt(savedAt);
+      deliver(watcher, { ...metadata, resourceVersion: String(savedAt) }, data!["standing.json"]!);
+    }
+    await simulation.run({ untilMs: 1_000 });
+    const stored = server.objects.get("configmaps k8gb/meridian-standing-0") as ConfigMap;
+    assert.deepEqual([savedAtOf(stored), stored.data], [expected, versionAt(expected).data]);
+  }
 });

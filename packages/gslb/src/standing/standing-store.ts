@@ -6,15 +6,22 @@ import {
   type CollectionClient,
   type KubeClient,
 } from "@meridian/controller";
-import { configMapType, utf8Length, type ConfigMap } from "@meridian/kube";
+import { configMapType, deepEqual, utf8Length, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import * as v from "valibot";
 import { ConfigMapWatcher } from "../cache/config-map-watcher.ts";
 import type { Leadership } from "../replicas/leadership.ts";
 import { entriesBytesMax, fitEntries } from "../resources/fit-entries.ts";
-import { parseDocument, parseJson, recordOf } from "../resources/stored-json.ts";
+import { parseJson } from "../resources/stored-json.ts";
 import { TokenBucket } from "../tasks/token-bucket.ts";
 import { textHash } from "../text/text-hash.ts";
+import {
+  parseStandingConfigMap,
+  savedAtOf,
+  standingConfigMap,
+  standingLabel,
+  withSavedAt,
+  type StandingContent,
+} from "./standing-config-map.ts";
 import { storedSchemas, type StoredKinds } from "./stored-standing.ts";
 
 export interface StandingStoreOptions {
@@ -35,9 +42,9 @@ interface Shard {
   resourceVersion?: string | undefined;
   /** The version that this replica's last write left. */
   writtenVersion?: string | undefined;
-  /** The `savedAtAnnotation` of `stored`. */
-  savedAt?: number;
-  /** Whether the ConfigMap has been replaced by a copy that is older than `stored`. Any replica then writes it. */
+  /** When `stored` was written; see `savedAtOf`. */
+  savedAt: number;
+  /** Whether the ConfigMap has been replaced by a copy that is older than `stored`. */
   isRolledBack?: boolean;
   /** Set by `saveWithoutLeader` until the next write. */
   isForced?: boolean;
@@ -53,10 +60,6 @@ interface Shard {
   readonly overruled: Set<string>;
 }
 
-const label = "meridian/standing";
-const contentKey = "standing.json";
-/** When the content was written, in wall-clock milliseconds. Each write increases it, also if clocks differ. */
-const savedAtAnnotation = "meridian/saved-at";
 /** Enough for 10,000 hosts, and keeps each write small. */
 const shardCount = 16;
 const shardNames = Array.from({ length: shardCount }, (_, index) => `meridian-standing-${index}`);
@@ -72,17 +75,12 @@ const repairLimit = { burst: 4 * shardCount, refillMs: 5_000 };
 /** A leader that has not renewed its Lease for this long has stepped down. */
 const leaderLostMs = 10_000;
 
-const document = {
-  format: 1,
-  bytesMax: 2 ** 20,
-  schema: v.object({ entries: recordOf(v.unknown()), isFull: v.optional(v.boolean()) }),
-};
-
 /**
  * Keeps this cluster's standing in the ConfigMaps `meridian-standing-*`, and makes its replicas agree on it.
  *
  * Every replica changes entries in memory at once, so that no answer waits for the API server. Only the leader writes
  * them. The other replicas adopt what it writes, and undo their own changes if a live leader does not make them too.
+ * They write only to undo the restore of an older copy.
  */
 export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: string] }> {
   readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
@@ -100,7 +98,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     super();
     this.#runtime = runtime;
     this.#options = options;
-    this.#watcher = new ConfigMapWatcher(runtime, { ...options, selector: { labelSelector: label } });
+    this.#watcher = new ConfigMapWatcher(runtime, { ...options, selector: { labelSelector: standingLabel } });
     this.#repairs = new TokenBucket(runtime.clock, repairLimit);
     this.#writer = new Controller(runtime, {
       name: "standing",
@@ -232,23 +230,22 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     // The leader's memory is newer than any event.
     if (this.#isLoaded && this.#options.leadership.isLeading) return this.#repair(name, shard);
     const object = this.#watcher.get(name);
-    const content = parseDocument(object?.data?.[contentKey], document);
+    const savedAt = savedAtOf(object);
+    // After a restore, the leader may be gone, or may see the older copy much later.
+    shard.isRolledBack = savedAt > 0 && savedAt < shard.savedAt;
+    if (shard.isRolledBack) return this.#enqueueRepair(name);
+    const content = parseStandingConfigMap(object, (value) => this.#encode(value));
     if (typeof content === "string")
       return this.#runtime.log.warn("ignoring the stored standing", {
         configMap: name,
         problem: content,
       });
     const before = shard.stored;
-    const stored = new Map(Object.entries(content.entries).map(([key, value]) => [key, this.#encode(value)]));
-    const changed = [...new Set([...before.keys(), ...stored.keys()])].filter(
-      (key) => before.get(key) !== stored.get(key),
-    );
-    const savedAt = savedAtOf(object);
-    // After a restore, the leader may be gone or may see the older copy much later.
-    shard.isRolledBack = changed.length > 0 && savedAt > 0 && savedAt <= (shard.savedAt ?? 0);
-    if (shard.isRolledBack) return this.#writer.enqueue(name);
-    Object.assign(shard, { stored, savedAt, isFull: content.isFull === true });
-    for (const key of changed) {
+    shard.stored = content.entries;
+    shard.isFull = content.isFull;
+    shard.savedAt = savedAt;
+    for (const key of new Set([...before.keys(), ...shard.stored.keys()])) {
+      if (before.get(key) === shard.stored.get(key)) continue;
       shard.overruled.delete(key);
       const nowMs = this.#runtime.clock.monotonicMs();
       if (mayBeOmitted(shard, key)) {
@@ -263,6 +260,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   #repair(name: string, shard: Shard): void {
     // During a write, an event can be its result. `#write` checks again.
     if (shard.resourceVersion === shard.writtenVersion || this.#options.leadership.unsaved.has(name)) return;
+    this.#enqueueRepair(name);
+  }
+
+  #enqueueRepair(name: string): void {
     this.#writer.enqueueAfter(name, this.#repairs.take() ? 0 : repairLimit.refillMs);
   }
 
@@ -287,8 +288,10 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   async #write(name: string, signal: AbortSignal): Promise<void> {
     const { leadership } = this.#options;
     const shard = this.#shard(name);
-    const mayWrite = leadership.isLeading || shard.isForced === true || shard.isRolledBack === true;
-    if (!mayWrite) return void leadership.unsaved.delete(name);
+    if (!leadership.isLeading && shard.isForced !== true) {
+      leadership.unsaved.delete(name);
+      return shard.isRolledBack === true ? this.#writeBack(name, shard, signal) : undefined;
+    }
     leadership.unsaved.add(name);
     shard.isForced = false;
     this.#adoptDue(shard, Infinity);
@@ -302,11 +305,8 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
         { configMap: name, hosts: omitted.length, largest: omitted.at(-1)!.slice("host/".length) },
       );
     shard.hasWarned = isFull;
-    const fields = [...written].map(([key, text]) => `${JSON.stringify(key)}:${text}`).sort();
-    const fullField = isFull ? ',"isFull":true' : "";
-    const content = `{"format":${document.format},"entries":{${fields.join()}}${fullField}}`;
     const watchedVersion = shard.resourceVersion;
-    const object = await this.#save(name, content, signal);
+    const object = await this.#save(name, { entries: written, isFull }, signal);
     shard.savedAt = savedAtOf(object);
     shard.isRolledBack = false;
     shard.writtenVersion = object.metadata.resourceVersion;
@@ -321,28 +321,28 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       if (!shard.entries.has(key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
   }
 
-  /** Writes nothing if the ConfigMap has this content already. */
-  async #save(name: string, content: string, signal: AbortSignal): Promise<ConfigMap> {
+  /** Writes nothing if the ConfigMap has this content already, and is no older copy. */
+  async #save(name: string, content: StandingContent, signal: AbortSignal): Promise<ConfigMap> {
     const { client, namespace } = this.#options;
-    const earliest = Math.max(Math.round(this.#runtime.clock.now()), (this.#shard(name).savedAt ?? 0) + 1);
-    const objectAt = (time: number): ConfigMap => ({
-      apiVersion: "v1",
-      kind: "ConfigMap",
-      metadata: {
-        namespace,
-        name,
-        labels: { "app.kubernetes.io/managed-by": "meridian", [label]: "true" },
-        annotations: { [savedAtAnnotation]: String(time) },
-      },
-      data: { [contentKey]: content },
-    });
+    const { savedAt } = this.#shard(name);
+    const next = Math.max(Math.round(this.#runtime.clock.now()), savedAt + 1);
+    const desired = withSavedAt(standingConfigMap({ namespace, name }, content), next);
     const mutate = (current: ConfigMap): ConfigMap => {
       const time = savedAtOf(current);
-      const isSame = current.data?.[contentKey] === content;
-      return withDesired(current, objectAt(isSame ? time : Math.max(earliest, time + 1)));
+      const isCurrent = time > 0 && time >= savedAt && deepEqual(current.data, desired.data);
+      return withSavedAt(withDesired(current, desired), isCurrent ? time : Math.max(next, time + 1));
     };
-    return (await createOrUpdate(client, configMapType, { desired: objectAt(earliest), mutate, signal }))
-      .object;
+    return (await createOrUpdate(client, configMapType, { desired, mutate, signal })).object;
+  }
+
+  /** Puts back what a follower last read, with its original time, so that it never replaces or outdates a newer write. */
+  async #writeBack(name: string, shard: Shard, signal: AbortSignal): Promise<void> {
+    const { client, namespace } = this.#options;
+    const { stored: entries, isFull = false, savedAt } = shard;
+    const desired = withSavedAt(standingConfigMap({ namespace, name }, { entries, isFull }), savedAt);
+    const mutate = (current: ConfigMap): ConfigMap =>
+      savedAtOf(current) < savedAt ? withDesired(current, desired) : current;
+    await createOrUpdate(client, configMapType, { desired, mutate, signal });
   }
 
   #shard(name: string): Shard {
@@ -350,6 +350,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       entries: new Map(),
       parsed: new Map(),
       stored: new Map(),
+      savedAt: 0,
       unsavedSinceMs: new Map(),
       adoptAtMs: new Map(),
       overruled: new Set(),
@@ -361,12 +362,6 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
 function shardName(key: string): string {
   return shardNames[textHash(key) % shardCount]!;
-}
-
-/** 0 if the ConfigMap has no valid time. */
-function savedAtOf(object: ConfigMap | undefined): number {
-  const text = object?.metadata.annotations?.[savedAtAnnotation] ?? "";
-  return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }
 
 function setEntry({ entries, parsed }: Shard, key: string, text: string | undefined): void {

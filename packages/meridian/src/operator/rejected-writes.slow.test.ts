@@ -80,7 +80,7 @@ test("rejected statuses are reported until they are written", async () => {
   await setReady(false);
   assert.match(
     (await rejections()).join("\n"),
-    /^error: what is shown for eu may be out of date, because the API server rejects writes to gslbs.k8gb.io\/status \(demo\/failover\): .*failed calling webhook.*$/,
+    /^error: the report for eu may be out of date, because the API server rejects writes to gslbs.k8gb.io\/status \(demo\/failover\): .*failed calling webhook.*$/,
   );
   assert.match(await metric(), /\{resource="gslbs.k8gb.io\/status"\} 1$/);
   await unblock();
@@ -95,7 +95,7 @@ test("rejected ConfigMaps are reported each time, although the state cannot be p
     await setReady(isReady);
     assert.match(
       (await rejections()).join("\n"),
-      /^error: what is shown for eu may be out of date, because the API server rejects writes to configmaps \(k8gb\/.*$/,
+      /^error: the report for eu may be out of date, because the API server rejects writes to configmaps \(k8gb\/.*$/,
     );
     await unblock();
     assert.deepEqual(await rejections(), [], "although the Event remains");

@@ -73,7 +73,8 @@ for (const leader of ["runs", "has stopped"])
       for (const pauseMs of [1_000, 20_000]) {
         for (const { metadata, data } of backup) {
           const ref = { namespace: "k8gb", name: metadata.name! };
-          await fleet.complete(client.patch(configMapType, ref, { type: "merge", body: { data } }));
+          const body = { metadata: { annotations: metadata.annotations }, data };
+          await fleet.complete(client.patch(configMapType, ref, { type: "merge", body }));
         }
         await fleet.pass(pauseMs);
       }
