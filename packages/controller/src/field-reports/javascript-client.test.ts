@@ -95,21 +95,11 @@ test("js#3020: the request timeout does not end an active watch", async () => {
 
 test("js#2665: a request that gets no response times out and is retried", async () => {
   const silence = { delayMs: 10 ** 9 };
-  const { requested, pass, cache } = scriptedInformer([
-    silence,
-    listOf("5", ["a@5"]),
-    silence,
-    watchOf(),
-    listOf("5", ["a@5"]),
-  ]);
+  const { requested, pass, cache } = scriptedInformer([silence, listOf("5", ["a@5"]), silence, watchOf()]);
   await pass(29_000);
   assert.equal(requested().length, 1);
   await pass(70_000);
-  assert.deepEqual(
-    requested(),
-    ["list 0", "list 0", "watch 5", "watch 5", 'list ""'],
-    "the last checks for a restore",
-  );
+  assert.deepEqual(requested(), ["list 0", "list 0", "watch 5", "watch 5"]);
   assert.deepEqual(cache(), ["a@5"]);
 });
 

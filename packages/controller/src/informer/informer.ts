@@ -32,6 +32,8 @@ export interface InformerRuntime {
   readonly log: Logger;
   /** Notified of every informer that runs with this runtime. */
   readonly informerObserver?: InformerObserver | undefined;
+  /** Makes every informer with this runtime check after an outage whether the server was restored from a backup. Default: false. */
+  readonly detectsRestores?: boolean | undefined;
 }
 
 /** What an `InformerObserver` can use of an informer. */
@@ -503,6 +505,7 @@ export class Informer<T extends ObjectLike = KubeObject> {
       secondConnection: this.#options.secondConnection,
       decodeAhead: this.#options.decodeAhead,
       logsBacklog: this.#options.logsBacklog,
+      detectsRestores: runtime.detectsRestores,
       mapLimit: this.#options.mapLimit,
       onFailure: this.#options.onFailure,
     });

@@ -41,6 +41,7 @@ export interface ReflectorOptions {
   readonly secondConnection?: boolean | undefined;
   readonly decodeAhead?: boolean | undefined;
   readonly logsBacklog?: boolean | undefined;
+  readonly detectsRestores?: boolean | undefined;
   readonly mapLimit?: MapLimit | undefined;
   /** Called for each failure. If it throws, the error is logged and ignored. */
   readonly onFailure?: ((error: unknown, about: FailureNotice) => FailureVerdict) | undefined;

@@ -19,7 +19,7 @@ interface Followed extends ScriptedHarness {
 /** Starts a reflector whose server sends these responses in order, and then a watch that stays open. */
 function follow(
   answers: readonly (ScriptedResponse | Error)[],
-  options: { readonly watchList?: boolean } = {},
+  options: { readonly watchList?: boolean; readonly detectsRestores?: boolean } = {},
 ): Followed {
   const harness = scriptedHarness((_, count) => answers[count] ?? { open: true });
   const cache = new Map<string, string>();
@@ -29,6 +29,7 @@ function follow(
     type: configMaps,
     pageSize: 2,
     watchList: options.watchList ?? false,
+    detectsRestores: options.detectsRestores,
     target: {
       collect: ({ key, version }) => void collected.set(key, String(version)),
       uncollect: (key) => void collected.delete(key),
@@ -105,9 +106,6 @@ test("later pages use only the continue token, and the watch has bookmarks and a
   assert.deepEqual([...cache.keys()], ["a", "b", "c"]);
 });
 
-const refused = new NetworkError("Refused", "refused");
-/** A watch, and the latest version for the check that follows an outage. */
-const resumed = [{ open: true }, list("5", ["a"])];
 const truncated = { send: '{"type":"MODIFIED","object":{"kind":"Conf' };
 
 /** Failures of a watch that started at version 5 and reached 6, with the requests that must follow. */
@@ -174,34 +172,16 @@ const faults: Readonly<
     requested: ["watch 5", "list 5", "watch 9"],
   },
   "refused connections, again and again": {
-    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => refused), ...resumed],
-    requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "check"],
+    answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => new NetworkError("Refused", "refused"))],
+    requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5"],
   },
   "a stream that fails, and then a request that fails": {
-    answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed"), ...resumed],
-    requested: ["watch 5", "watch 5", "check"],
+    answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed")],
+    requested: ["watch 5", "watch 5"],
   },
   "headers that never come": {
-    answers: [{ steps: [later] }, { delayMs: 10 ** 9 }, ...resumed],
-    requested: ["watch 5", "watch 5", "check"],
-  },
-  "an outage": {
-    answers: [{ steps: [later] }, refused, { steps: [later] }, list("5", ["a"])],
-    requested: ["watch 5", "watch 5", "check", "watch 5"],
-  },
-  "an outage and a failed check": {
-    answers: [
-      { steps: [later] },
-      refused,
-      { open: true },
-      json(status(403, "Forbidden"), 403),
-      list("5", ["a"]),
-    ],
-    requested: ["watch 5", "watch 5", "check", "check"],
-  },
-  "an outage that ends with a restored backup": {
-    answers: [{ steps: [later] }, refused, { open: true }, list("3", ["x"]), list("4", ["x"])],
-    requested: ["watch 5", "watch 5", "check", 'list ""', "watch 4"],
+    answers: [{ steps: [later] }, { delayMs: 10 ** 9 }],
+    requested: ["watch 5", "watch 5"],
   },
   "watches that end at once": {
     answers: [{}, list("5", ["a"]), {}, list("5", ["a"])],
@@ -227,9 +207,27 @@ for (const [name, { answers, requested }] of Object.entries(faults)) {
     assert.deepEqual(followed.requested(), ["list 0", "watch 5", ...requested]);
     assert.equal(followed.reflector.connected, true);
     assert.equal(followed.openBodies(), 1, "the abandoned watch is closed");
-    assert.equal(followed.reflector.version, requested.findLast((each) => each !== "check")?.split(" ")[1]);
+    assert.equal(followed.reflector.version, requested.at(-1)?.split(" ")[1]);
   });
 }
+
+const forbidden = json(status(403, "Forbidden"), 403);
+for (const [name, answers, requested] of [
+  ["an unchanged server is checked once", [{ steps: [later] }, list("5", ["a"])], ["check", "watch 5"]],
+  ["a failed check is repeated", [{ open: true }, forbidden, list("5", ["a"])], ["check", "check"]],
+  [
+    "a restored server is listed again",
+    [{ open: true }, list("3", ["x"]), list("4", ["x"])],
+    ["check", 'list ""', "watch 4"],
+  ],
+] as const)
+  test(`with detectsRestores, after an outage ${name}`, async () => {
+    const outage = [{ steps: [later] }, new NetworkError("Refused", "refused")];
+    const followed = follow([list("5", ["a"]), ...outage, ...answers], { detectsRestores: true });
+    await followed.pass(120_000);
+    assert.deepEqual(followed.requested(), ["list 0", "watch 5", "watch 5", "watch 5", ...requested]);
+    assert.equal(followed.openBodies(), 1);
+  });
 
 test("a stalled watch is closed after its timeout and resumed", async () => {
   const { pass, requested, reflector } = follow([

@@ -429,7 +429,7 @@ export class Reflector {
     input: Extract<ReflectorInput, { readonly failure: unknown }>,
   ): void {
     this.#counts.failures++;
-    if (input.failure.kind === "unreachable") this.#mayBeRestored = true;
+    if (input.failure.kind === "unreachable") this.#mayBeRestored = this.#options.detectsRestores === true;
     if (input.failure.kind === "expired") this.#counts.expired++;
     this.#step(input);
     const { place, pause } = this.#state;

@@ -53,7 +53,7 @@ export function assembleOperator(
 
   // Every informer that is built with this runtime is part of the snapshot.
   const snapshot = new LocalSnapshot(baseRuntime, options, tasks);
-  const runtime = { ...baseRuntime, informerObserver: snapshot };
+  const runtime = { ...baseRuntime, informerObserver: snapshot, detectsRestores: true };
 
   // Sources: informer caches, peer views, keys and zones.
   const sources = createSources(runtime, options, tasks);
