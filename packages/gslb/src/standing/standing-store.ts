@@ -80,7 +80,7 @@ const leaderLostMs = 10_000;
  *
  * Every replica changes entries in memory at once, so that no answer waits for the API server. Only the leader writes
  * them. The other replicas adopt what it writes, and undo their own changes if a live leader does not make them too.
- * They write only to undo the restore of an older copy.
+ * They write only to undo the restore of an older copy, or through `saveWithoutLeader`.
  */
 export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: string] }> {
   readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;

@@ -14,7 +14,7 @@ export function isWriteRejected(error: unknown): error is StatusFailure {
 }
 
 /** Whether a write was rejected, or failed because an admission webhook is down, which a retry may fix. */
-export function isWriteBlocked(error: unknown): error is StatusFailure {
+export function isRejectedOrWebhookDown(error: unknown): error is StatusFailure {
   const hasFailedWebhook = isStatusError(error) && error.status.message?.includes("failed calling webhook");
   return hasFailedWebhook === true || isWriteRejected(error);
 }

@@ -15,7 +15,7 @@ import { desiredEndpoint, endpointProblem, hasEndpoint, withRecords } from "./de
 import { EndpointClient } from "./endpoint-client.ts";
 import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
-import { isTooLargeWrite, isWriteBlocked } from "./api-errors.ts";
+import { isTooLargeWrite, isRejectedOrWebhookDown } from "./api-errors.ts";
 import { smallerStatuses } from "./smaller-statuses.ts";
 import { writeController, type WritingObservers } from "./write-controller.ts";
 
@@ -201,7 +201,8 @@ export class GslbWriter {
       return isWritten;
     } catch (error) {
       if (isTooLargeWrite(error)) await this.#writeSmallerStatus(gslb, plan, signal);
-      else if (isWriteBlocked(error)) this.#reportRefusedStatus(gslb, error.status.message ?? error.message);
+      else if (isRejectedOrWebhookDown(error))
+        this.#reportRefusedStatus(gslb, error.status.message ?? error.message);
       throw error;
     }
   }
@@ -281,7 +282,7 @@ export class GslbWriter {
 /** Why a DNSEndpoint cannot be written until someone intervenes. `undefined` for any other failure. */
 function blockingCause(error: unknown): string | undefined {
   if (isNotFound(error)) return "its CRD or namespace does not exist";
-  return isWriteBlocked(error) ? shortText(error.status.message ?? error.message) : undefined;
+  return isRejectedOrWebhookDown(error) ? shortText(error.status.message ?? error.message) : undefined;
 }
 
 /** False for a plan that was made before its write was rejected. */

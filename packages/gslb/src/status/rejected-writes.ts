@@ -4,7 +4,7 @@ import type { Clock } from "@meridian/runtime";
 import type { RejectedWrites } from "../state/cluster-state.ts";
 import { groupBy } from "../text/group-by.ts";
 import { shortText } from "../text/short-text.ts";
-import { isTooLargeWrite, isWriteBlocked } from "./api-errors.ts";
+import { isTooLargeWrite, isRejectedOrWebhookDown } from "./api-errors.ts";
 
 /** Longer than an API server takes to load its roles, during which it denies everything. */
 const lastingMs = 5_000;
@@ -44,10 +44,10 @@ export class RejectedWriteTracker {
     const lastMs = this.#clock.monotonicMs();
     // The reason `StatusTooLarge` reports a status that does not fit.
     if (error === undefined || (isStatus && isTooLargeWrite(error))) this.#rejections.delete(key);
-    else if (isWriteBlocked(error)) {
+    else if (isRejectedOrWebhookDown(error)) {
       // The first message is kept, because each change of it would be published.
       const first = this.#rejections.get(key);
-      const message = first?.message ?? messageOf(type, error);
+      const message = first?.message ?? publishedMessage(type, error);
       this.#rejections.set(key, { resource, object, message, firstMs: first?.firstMs ?? lastMs, lastMs });
     }
   }
@@ -75,6 +75,6 @@ export function rejectedWritesText({ resource, object, message, count }: Rejecte
 }
 
 /** Omits the message for Secrets, because a policy can quote the object. */
-function messageOf(resource: string, { code, status, message }: ApiError): string {
+function publishedMessage(resource: string, { code, status, message }: ApiError): string {
   return resource === "secrets" ? `HTTP ${code}` : shortText(status?.message ?? message, messageLengthMax);
 }

@@ -10,7 +10,7 @@ import {
   type KubeClient,
 } from "@meridian/controller";
 import { everyAddress, expandWildcards, watchedFile, openDatapath } from "@meridian/dns/service/node";
-import { RejectedWriteTracker, type OperatorConfig } from "@meridian/gslb";
+import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
 import {
   formatEndpoint,
@@ -33,7 +33,7 @@ import { defaultCrds } from "./default-crds.ts";
 import { collectNearMemoryLimit } from "./forced-collections.ts";
 import { fitHeapToContainer, withGarbageCollections, type HeapTuning } from "./heap-tuning.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
-import { MissingPermissions } from "./missing-permissions.ts";
+import { observeResponses } from "./observe-responses.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
 import { settingsNeedingRestart, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import { resolveHost } from "./resolve-host.ts";
@@ -85,8 +85,7 @@ async function serve(
   const runtime = { ...node, clock: withGarbageCollections(node.clock, heap) };
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
-  const permissions = new MissingPermissions(runtime);
-  const rejections = new RejectedWriteTracker(runtime.clock, config.podNamespace);
+  const { onResponse, reports } = observeResponses(runtime, config.podNamespace);
   const system = nodeLocalSystem();
   if (options.kubeconfig === undefined) requireDefaultKubeconfig(system);
   const client = closing.use(
@@ -95,10 +94,7 @@ async function serve(
       {
         system,
         userAgent: "meridian-operator",
-        onResponse(subject, error) {
-          permissions.observe(subject, error);
-          rejections.observe(subject, error);
-        },
+        onResponse,
         kubeconfig: options.kubeconfig,
         context: options.context,
       },
@@ -119,8 +115,7 @@ async function serve(
       proxyFor: (origin) => environmentProxy(terminal.environment, origin),
       dns: await expandWildcards(runtime.network, options.dns.length > 0 ? options.dns : [defaultDns]),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
-      missingPermissions: () => permissions.list(),
-      rejectedWrites: () => rejections.list(),
+      ...reports,
       renewsLease: true,
       startsMuted: true,
       onReadyChange: (isReady) => (heap.isStarting = !isReady),

@@ -8,6 +8,7 @@ import {
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { splitFamilies, type AddressFamily } from "../../names/address-family.ts";
 import { knownAddresses, type AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
+import { namespaceOf } from "../../tasks/namespace-of.ts";
 
 /** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */
 export const ownAddressKey = "own DNS server";
@@ -97,7 +98,7 @@ function addressesOf(entry: LoadBalancerIngress, lookUp: OwnAddressSources["look
 function ofLabelledIngress(operatorNamespace: string, sources: OwnAddressSources): OwnAddresses {
   const keys = sources.labelledIngresses().toSorted();
   // The operator's namespace wins, so that a tenant's label cannot redirect the zone.
-  const key = keys.find((each) => each.startsWith(`${operatorNamespace}/`)) ?? keys[0];
+  const key = keys.find((each) => namespaceOf(each) === operatorNamespace) ?? keys[0];
   const ingress = key === undefined ? undefined : sources.ingress(key);
   if (ingress === undefined)
     return {

@@ -1,12 +1,12 @@
 import { requestBodyBytesMax } from "@meridian/apiserver";
-import { KubeClient, meterRequests, type ApiError, type RequestSubject } from "@meridian/controller";
+import { KubeClient, meterRequests } from "@meridian/controller";
 import type { Authority } from "@meridian/dns";
-import { parseOperatorConfig, RejectedWriteTracker, type Operator } from "@meridian/gslb";
+import { parseOperatorConfig, type Operator } from "@meridian/gslb";
 import { ClosingStack, type Endpoint, type Runtime } from "@meridian/runtime";
 import { Registry } from "prom-client";
 import { MeridianError } from "../../meridian-error.ts";
 import { startBalancer, type BalancerOptions } from "../../operator/balancer.ts";
-import { MissingPermissions } from "../../operator/missing-permissions.ts";
+import { observeResponses } from "../../operator/observe-responses.ts";
 import { startControlPlane, type ControlPlaneOptions } from "./control-plane.ts";
 import { operatorEndpoint } from "./operator-endpoint.ts";
 
@@ -73,12 +73,7 @@ async function assemble(
   const controlPlane = { ...options, namespace: config.podNamespace, clientRuntime: metered };
   const { admin, operatorConnection } = await startControlPlane(runtime, controlPlane, closing);
 
-  const permissions = new MissingPermissions(runtime);
-  const rejections = new RejectedWriteTracker(runtime.clock, config.podNamespace);
-  const onResponse = (subject: RequestSubject, error?: ApiError): void => {
-    permissions.observe(subject, error);
-    rejections.observe(subject, error);
-  };
+  const { onResponse, reports } = observeResponses(runtime, config.podNamespace);
   const client = options.rbac
     ? closing.use(new KubeClient(metered, { ...operatorConnection, onResponse }))
     : admin;
@@ -91,8 +86,7 @@ async function assemble(
       registry,
       dns: [options.dns],
       from: options.dns.address,
-      missingPermissions: () => permissions.list(),
-      rejectedWrites: () => rejections.list(),
+      ...reports,
     },
     closing,
   );
