@@ -60,13 +60,14 @@ export interface HostRequest {
 /** The problems that are shown above the answer. The others appear in the clusters' sections. */
 const leadingReasons: readonly string[] = ["GslbIgnored", "AnswersDiffer", "DuplicateGeoTag"];
 
-/** The problems that mean that a cluster's explanation may lack something. */
+/** The problems that mean that a cluster's explanation may lack something, or be out of date. */
 const partialReasons: readonly string[] = [
   "PartialAccess",
   "PartialRead",
   "NotInstalled",
   "StateUnreadable",
   "WrongNamespace",
+  "WritesRejected",
 ];
 
 export async function readHostReport(
