@@ -28,7 +28,9 @@ async function open(t: TestContext) {
   t.after(() => cleanUps.disposeAsync());
   cleanUps.defer(() => rm(root, { recursive: true, force: true }));
   const start = async (...args: Parameters<typeof startCommand>) =>
-    cleanUps.adopt(await startCommand(...args), async ({ kill }) => void (await kill()));
+    cleanUps.adopt(await startCommand(...args), async ({ kill }) => {
+      await kill();
+    });
   const runtime = nodeRuntime({ dataFolder: root, log: silentLogger });
   const data = join(root, "api");
   const kubeconfig = join(data, "kubeconfig");
