@@ -32,7 +32,7 @@ export interface InformerRuntime {
   readonly log: Logger;
   /** Notified of every informer that runs with this runtime. */
   readonly informerObserver?: InformerObserver | undefined;
-  /** Makes every informer with this runtime check after an outage whether the server was restored from a backup. Default: false. */
+  /** Makes every informer with this runtime check whether the server was restored from a backup, each time it resumes a watch. Default: false. */
   readonly detectsRestores?: boolean | undefined;
 }
 

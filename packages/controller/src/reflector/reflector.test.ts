@@ -211,21 +211,30 @@ for (const [name, { answers, requested }] of Object.entries(faults)) {
   });
 }
 
-const forbidden = json(status(403, "Forbidden"), 403);
+const ended = { steps: [later] };
+const restored = [{ open: true }, list("3", ["x"]), list("4", ["x"])];
 for (const [name, answers, requested] of [
-  ["an unchanged server is checked once", [{ steps: [later] }, list("5", ["a"])], ["check", "watch 5"]],
-  ["a failed check is repeated", [{ open: true }, forbidden, list("5", ["a"])], ["check", "check"]],
   [
-    "a restored server is listed again",
-    [{ open: true }, list("3", ["x"]), list("4", ["x"])],
-    ["check", 'list ""', "watch 4"],
+    "each resumed watch is checked once",
+    [ended, list("5", ["a"]), { open: true }, list("5", ["a"])],
+    ["watch 5", "check", "watch 5", "check"],
   ],
+  [
+    "a failed check is repeated",
+    [{ open: true }, json(status(403, "Forbidden"), 403), list("5", ["a"])],
+    ["watch 5", "check", "check"],
+  ],
+  [
+    "a restore during an outage causes a relist",
+    [new NetworkError("Refused", "refused"), ...restored],
+    ["watch 5", "watch 5", "check", 'list ""', "watch 4"],
+  ],
+  ["a restore between two watches causes a relist", restored, ["watch 5", "check", 'list ""', "watch 4"]],
 ] as const)
-  test(`with detectsRestores, after an outage ${name}`, async () => {
-    const outage = [{ steps: [later] }, new NetworkError("Refused", "refused")];
-    const followed = follow([list("5", ["a"]), ...outage, ...answers], { detectsRestores: true });
+  test(`with detectsRestores, ${name}`, async () => {
+    const followed = follow([list("5", ["a"]), ended, ...answers], { detectsRestores: true });
     await followed.pass(120_000);
-    assert.deepEqual(followed.requested(), ["list 0", "watch 5", "watch 5", "watch 5", ...requested]);
+    assert.deepEqual(followed.requested(), ["list 0", "watch 5", ...requested]);
     assert.equal(followed.openBodies(), 1);
   });
 

@@ -51,8 +51,8 @@ export class Reflector {
   #version = "";
   /** Why the cache must be listed again, until that is counted as a failure. */
   #relistCause: Error | undefined;
-  /** Whether the server has been unreachable since the cache was last known to match its history. */
-  #mayBeRestored = false;
+  /** Whether a watch has ended or failed since the last list. The server can then have been restored, even if no request failed. */
+  #isResuming = false;
   #abortWatch: ((reason: unknown) => void) | undefined;
   #lastActivityMs = Number.NEGATIVE_INFINITY;
   #counts = {
@@ -160,7 +160,10 @@ export class Reflector {
           await this.#list(this.#state.place, signal);
         } else if (this.#relistCause !== undefined && this.#state.place.at === "watching") {
           this.#failToRelist(this.#relistCause);
-        } else await this.#watch(this.#state.place, signal);
+        } else {
+          await this.#watch(this.#state.place, signal);
+          this.#isResuming = true;
+        }
       }
     } catch (error) {
       if (!signal.aborted) throw error;
@@ -177,7 +180,7 @@ export class Reflector {
 
   /**
    * A server whose storage was restored from a backup accepts a watch from a version that it has not reached, and sends
-   * nothing until it has. So after an outage, this compares the versions, without delaying the watch.
+   * nothing until it has. So this compares the versions beside a resumed watch, without delaying it.
    */
   async #relistIfRestored(version: string, signal: AbortSignal): Promise<void> {
     const { client, type, mapLimit } = this.#options;
@@ -187,7 +190,6 @@ export class Reflector {
     for (let failures = 1; this.#connected && this.#counts.watches === watches; failures++) {
       try {
         const { resourceVersion: latest = "" } = await client.listRaw(type, query, () => {});
-        this.#mayBeRestored = false;
         if ((compareVersions(latest, version) ?? 0) >= 0) return;
         this.#log.warn("the API server's resource version went back, as after a restore", {
           version,
@@ -271,7 +273,8 @@ export class Reflector {
     const openedAtMs = this.#touch();
     this.#counts.watches++;
     this.#connected = true;
-    if (this.#mayBeRestored && place.at === "watching") void this.#relistIfRestored(place.version, signal);
+    if (this.#options.detectsRestores === true && this.#isResuming && place.at === "watching")
+      void this.#relistIfRestored(place.version, signal);
     const eventsBefore = this.#counts.events + this.#counts.bookmarks;
     let ending: unknown;
     try {
@@ -403,7 +406,7 @@ export class Reflector {
     this.#state = state;
     if (effect === "replace") {
       this.#counts.replaces++;
-      this.#mayBeRestored = false;
+      this.#isResuming = false;
       this.#version = state.place.version;
       this.#options.target.replace();
       this.#options.target.progressed();
@@ -429,7 +432,6 @@ export class Reflector {
     input: Extract<ReflectorInput, { readonly failure: unknown }>,
   ): void {
     this.#counts.failures++;
-    if (input.failure.kind === "unreachable") this.#mayBeRestored = this.#options.detectsRestores === true;
     if (input.failure.kind === "expired") this.#counts.expired++;
     this.#step(input);
     const { place, pause } = this.#state;

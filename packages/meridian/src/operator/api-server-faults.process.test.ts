@@ -48,7 +48,7 @@ async function open(t: TestContext) {
   );
 
   const server = { address, port: await freePort() };
-  await start(
+  const operator = await start(
     ["operator", "--kubeconfig", kubeconfig, "--listen", `${address}:${server.port}`],
     /the operator is ready/,
     {
@@ -63,7 +63,7 @@ async function open(t: TestContext) {
   const answers = (expected: readonly string[]) =>
     eventually(`the answer is [${expected.join()}]`, async () => {
       const { addresses } = await queryAddresses(dnsClient, { server, name: host, type: "A" });
-      assert.deepEqual(addresses, expected);
+      assert.deepEqual(addresses, expected, `got [${addresses.join()}]; the log:\n${operator.printed()}`);
     });
   await answers([target]);
   return {
