@@ -8,11 +8,12 @@ import { promisify } from "node:util";
 import { clientFromEnvironment } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
 import { customResourceDefinitions } from "@meridian/gslb";
-import { customResourceDefinitionType, namespaceType, type ResourceType } from "@meridian/kube";
+import { customResourceDefinitionType, namespaceType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { queryAddresses } from "../playground/probe.ts";
 import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
+import { createDownWebhook } from "../testdata/down-webhook.ts";
 import { eventually } from "../testdata/eventually.ts";
 import { freePort } from "../testdata/free-port.ts";
 import { bundledMain, startCommand } from "../testdata/started-command.ts";
@@ -97,26 +98,11 @@ test("a running operator follows health after the API server is restored from a 
 
 test("explain warns that its data is out of date while writes are rejected", async (t) => {
   const { client, kubeconfig } = await open(t);
-  const webhookType: ResourceType<{ metadata: { name: string }; webhooks: readonly object[] }> = {
-    group: "admissionregistration.k8s.io",
-    version: "v1",
-    kind: "ValidatingWebhookConfiguration",
-    plural: "validatingwebhookconfigurations",
-    namespaced: false,
-  };
-  const resources = ["gslbs/status", "dnsendpoints"];
-  const webhook = {
-    name: "down.example.com",
-    clientConfig: { url: `https://${address}:9` },
-    rules: [{ apiGroups: ["*"], apiVersions: ["*"], operations: ["UPDATE"], resources }],
-    sideEffects: "None",
-    admissionReviewVersions: ["v1"],
-  };
   const explain = async () =>
     (await promisify(execFile)(process.execPath, [bundledMain, "explain", host, "--kubeconfig", kubeconfig]))
       .stdout;
   await eventually("the host is known", explain, { everyMs: 500 });
-  await client.create(webhookType, { metadata: { name: "down" }, webhooks: [webhook] });
+  await createDownWebhook(client, ["gslbs/status", "dnsendpoints"]);
   await setBackendReady(client, "app", false);
   await eventually(
     "explain warns",

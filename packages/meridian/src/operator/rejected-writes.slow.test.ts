@@ -4,16 +4,10 @@ import type { KubeClient } from "@meridian/controller";
 import { dnsEndpointType, gslbType, readFleet, type Gslb } from "@meridian/gslb";
 import { badRequest, configMapType, findCondition, type ResourceType } from "@meridian/kube";
 import { setBackendReady } from "../testdata/demo-objects.ts";
+import { createDownWebhook, deleteDownWebhook } from "../testdata/down-webhook.ts";
 import { DrainTestFleet } from "../testdata/drain-fleet.ts";
 import { playgroundFleet } from "../testdata/playground-fleet.ts";
 
-const webhookType: ResourceType<{ metadata: { name: string }; webhooks: readonly object[] }> = {
-  group: "admissionregistration.k8s.io",
-  version: "v1",
-  kind: "ValidatingWebhookConfiguration",
-  plural: "validatingwebhookconfigurations",
-  namespaced: false,
-};
 const crdType: ResourceType = {
   group: "apiextensions.k8s.io",
   version: "v1",
@@ -40,22 +34,8 @@ async function open() {
     client,
     settle,
     status,
-    /** Registers a webhook that is down. */
-    block: (resource: string) => {
-      const rules = [
-        { apiGroups: ["*"], apiVersions: ["*"], operations: ["CREATE", "UPDATE"], resources: [resource] },
-      ];
-      const webhook = {
-        name: "policy.example.com",
-        clientConfig: { url: "https://127.0.10.200:9" },
-        rules,
-        sideEffects: "None",
-        admissionReviewVersions: ["v1"],
-      };
-      const configuration = { metadata: { name: "policy" }, webhooks: [webhook] };
-      return settle(client().create(webhookType, configuration), 0);
-    },
-    unblock: () => settle(client().delete(webhookType, { name: "policy" }), 120_000),
+    block: (resource: string) => settle(createDownWebhook(client(), [resource]), 0),
+    unblock: () => settle(deleteDownWebhook(client()), 120_000),
     setReady: (isReady: boolean) => settle(setBackendReady(client(), "failover", isReady)),
     rejections: async () => {
       const { problems } = await status();
