@@ -19,7 +19,7 @@ import {
 } from "./harness.ts";
 import { paddedQuery, pipeline } from "./tcp-clients.ts";
 
-/** Writes NAME.yaml for the zone NAME.test, and returns a function that sends it an update. */
+/** Writes NAME.yaml for the zone NAME.test, and returns a function that sends it updates and reports whether it accepted them. */
 async function configureUpdates(
   name: string,
   zoneText: string,
@@ -38,7 +38,11 @@ async function configureUpdates(
   await writeFile(`${folder}/${name}.yaml`, JSON.stringify(config));
   const send = async (lines: readonly string[]): Promise<boolean> => {
     const stdin = [`server ${server} ${port}`, `zone ${name}.test`, ...lines, "send", ""].join("\n");
-    return (await run("nsupdate", ["-v", "-t", "60", "-k", `${folder}/peers.key`], { stdin })).code === 0;
+    const { code, stderr } = await run("nsupdate", ["-v", "-t", "60", "-k", `${folder}/peers.key`], {
+      stdin,
+    });
+    if (code !== 0) assert.match(stderr, /^update failed: /m);
+    return code === 0;
   };
   return { port, send };
 }
@@ -192,7 +196,10 @@ await describeLimits("meridian dns", () => {
     const lines = Array.from({ length: 1_200 }, (_, at) => `add h${at}.lower.test 60 TXT${text}\nsend`);
     await using container = await start("dns --config /data/lower.yaml");
     await untilLogged(container, /^Serving/m);
-    assert.ok(await send([...lines, "add last.lower.test 60 A 192.0.2.2"]));
+    // On a busy machine, one nsupdate cannot send all 72 MB within its timeout.
+    for (let at = 0; at < lines.length; at += 50)
+      assert.ok(await send(lines.slice(at, at + 50)), container.log());
+    assert.ok(await send(["add last.lower.test 60 A 192.0.2.2"]));
     assert.equal(await container.stop(), 0);
     const journal = await readFile(`${folder}/lower.updates`);
 

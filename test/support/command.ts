@@ -17,7 +17,7 @@ export async function run(
     readonly cwd?: string;
   } = {},
 ): Promise<CommandResult> {
-  const { env = process.env, cwd } = options;
+  const { env = process.env, cwd, timeoutMs = 60_000 } = options;
   const child = spawn(command, args, { env, cwd, stdio: ["pipe", "pipe", "pipe"] });
   let stdout = "";
   let stderr = "";
@@ -25,7 +25,10 @@ export async function run(
   child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
   child.stdin.on("error", () => undefined); // a command may end before it has read its input
   child.stdin.end(options.stdin ?? "");
-  const timer = setTimeout(() => child.kill("SIGKILL"), options.timeoutMs ?? 60_000);
+  const timer = setTimeout(() => {
+    stderr += `${command} was killed after ${timeoutMs} ms\n`;
+    child.kill("SIGKILL");
+  }, timeoutMs);
   const code = await new Promise<number | null>((resolve, reject) => {
     child.on("error", reject);
     child.on("close", resolve);
