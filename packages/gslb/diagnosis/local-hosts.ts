@@ -1,4 +1,4 @@
-import { objectKey, parseObjectKey, type Condition } from "@meridian/kube";
+import { controllerOf, objectKey, parseObjectKey, type Condition } from "@meridian/kube";
 import { needsAttention } from "../src/decide/conditions/condition-types.ts";
 import { decisionOf, type DecisionRecord } from "../src/decide/decision-record.ts";
 import { parseGslbPolicy } from "../src/decide/gslb-policy.ts";
@@ -65,6 +65,8 @@ export interface GslbFault extends Pick<Condition, "type" | "status" | "reason" 
   readonly lacksHosts?: boolean;
 }
 
+export const orphanReason = "OrphanedDNSEndpoint";
+
 /** The hosts and faults of one Gslb. */
 export interface LocalHosts {
   readonly hosts: readonly LocalHost[];
@@ -83,7 +85,8 @@ export function localHosts(
 ): LocalHosts {
   const isEndpointOutdated = gslb !== undefined && hasOutdatedEndpoint(gslb);
   const endpoint = isEndpointOutdated ? undefined : stored;
-  const parsed = hasDecisions && endpoint !== undefined ? parseDecisions(endpoint) : "missing";
+  const isOrphaned = gslb === undefined && endpoint !== undefined && hasLostOwner(endpoint);
+  const parsed = hasDecisions && endpoint !== undefined && !isOrphaned ? parseDecisions(endpoint) : "missing";
   const entries = endpoint?.spec?.endpoints ?? [];
   const storedOf = storedHosts(entries);
   const status = gslb?.status;
@@ -102,7 +105,10 @@ export function localHosts(
   // Without a DNSEndpoint, the Gslb's status is the only source of the answer.
   const statusAnswers = byHost(endpoint === undefined ? Object.entries(status?.healthyRecords ?? {}) : []);
   const deleted = deletedGslbIn(endpoint);
-  const faults = gslb ? faultsOf(gslb, healths) : deleted ? [graceFault(deleted, [...records.keys()])] : [];
+  const faults = [
+    ...(gslb ? faultsOf(gslb, healths) : deleted ? [graceFault(deleted, [...records.keys()])] : []),
+    ...(isOrphaned ? [orphanFault(endpoint, [...records.keys()])] : []),
+  ];
   const { namespace = "", name = "" } = deleted
     ? parseObjectKey(deleted.key)
     : ((gslb ?? endpoint)?.metadata ?? {});
@@ -175,6 +181,26 @@ function graceFault(
     message,
     hosts,
     since: deletedAt,
+  };
+}
+
+/** Whether an operator wrote the DNSEndpoint for a Gslb, and `--cascade=orphan` then removed its owner. */
+function hasLostOwner(endpoint: DnsEndpoint): boolean {
+  return (
+    controllerOf(endpoint) === undefined &&
+    deletedGslbIn(endpoint) === undefined &&
+    parseDecisions(endpoint) !== "missing"
+  );
+}
+
+function orphanFault({ metadata }: DnsEndpoint, hosts: readonly string[]): GslbFault {
+  return {
+    gslb: objectKey(metadata),
+    type: orphanReason,
+    status: "True",
+    reason: orphanReason,
+    message: "it was deleted, but its DNSEndpoint remains, and is served regardless of health",
+    hosts,
   };
 }
 

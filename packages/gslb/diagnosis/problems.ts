@@ -16,7 +16,7 @@ import type { ClusterFacts } from "./cluster-facts.ts";
 import { differenceProblems, geoTagProblems, withCauseOfAbsence } from "./difference-problems.ts";
 import { flappingProblem } from "./flapping.ts";
 import type { HostRow, Problem, RemovedHosts } from "./fleet-model.ts";
-import type { GslbFault } from "./local-hosts.ts";
+import { orphanReason, type GslbFault } from "./local-hosts.ts";
 import { networkRemedy, peerProblems, witnessProblems } from "./peer-problems.ts";
 import { replicaProblems } from "./replica-problems.ts";
 
@@ -38,6 +38,7 @@ const gslbRemedies = new Map([
     "DeletionGrace",
     'Apply the Gslb again. If the deletion was intended, wait, or run "meridian end-grace HOST".',
   ],
+  [orphanReason, "Apply the Gslb again, or delete the DNSEndpoint with the same name."],
   ["LongMap", "Remove unused entries from the field that the message names."],
   [
     "NotCached",

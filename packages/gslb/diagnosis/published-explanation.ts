@@ -5,7 +5,7 @@ import { zoneOf } from "../src/names/dns-name.ts";
 import { omitUndefined } from "../src/resources/omit-undefined.ts";
 import type { ClusterFacts } from "./cluster-facts.ts";
 import type { PublishedExplanation } from "./fleet-model.ts";
-import type { GslbFault, LocalHost } from "./local-hosts.ts";
+import { orphanReason, type GslbFault, type LocalHost } from "./local-hosts.ts";
 
 /** The ready and total endpoints of Services, by `namespace/name`. */
 export type EndpointCounts = ReadonlyMap<string, { readonly ready: number; readonly all: number }>;
@@ -16,7 +16,10 @@ export function publishedExplanation(
   { name: geoTag, published, gslbFaults }: ClusterFacts,
   counts: EndpointCounts | undefined,
 ): PublishedExplanation {
-  const { host, gslb, record, policy, health, answer } = local;
+  const { host, record, policy, answer } = local;
+  const orphan = local.faults.find(({ reason }) => reason === orphanReason);
+  // An orphan's records show only what the health was at the deletion.
+  const { gslb, health }: Partial<LocalHost> = orphan === undefined ? local : {};
   const zone = record?.zone ?? zoneOf(host, published?.zones.map((each) => each.zone) ?? []);
   const links = published?.zones.find((each) => each.zone === zone)?.peers;
   const services = local.services.map((service) => {
@@ -37,7 +40,7 @@ export function publishedExplanation(
       policy,
       local: health && { health, healthPolicy, targets, published: isPublished, source: "the Gslb's status" },
     },
-    problem: problemOf(local),
+    problem: orphan === undefined ? problemOf(local) : `Gslb ${orphan.gslb}: ${orphan.message}`,
     services,
     addressObject: local.addressObject,
     peers: [...new Set(views.map((view) => view.geoTag))].map((peer) => ({

@@ -58,7 +58,8 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
 
   await t.test("a live reader finds an operator that starts after it", async () => {
     await renew();
-    await fleet.complete(copyAll(configMapType, "k8gb").then(() => copyAll(dnsEndpointType)));
+    await fleet.complete(copyAll(configMapType, "k8gb"));
+    for (const type of [gslbType, dnsEndpointType]) await fleet.complete(copyAll(type));
     await fleet.pass(1500);
     assert.deepEqual(
       [states(live), live.fleet().clusters[0]?.namespace],
@@ -87,15 +88,13 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
     const key = { namespace: "demo", name: "main" };
     await fleet.setReady("eu", "main", false);
     await fleet.pass(3000);
-    const { apiVersion, kind, spec, status } = await fleet.complete(eu.client.get<Gslb>(gslbType, key));
+    const { status } = await fleet.complete(eu.client.get<Gslb>(gslbType, key));
     const conditions = status!.conditions!.map((each) =>
       each.type === "Programmed" ? { ...each, status: "False" as const, reason: "WriteRefused" } : each,
     );
-    const created: Gslb = await fleet.complete(
-      copy.client.create(gslbType, { apiVersion, kind, metadata: key, spec } as Gslb),
-    );
-    await fleet.complete(
-      copy.client.updateStatus<Gslb>(gslbType, { ...created, status: { ...status!, conditions } }),
+    const copied = await fleet.complete(copy.client.get<Gslb>(gslbType, key));
+    const { metadata } = await fleet.complete(
+      copy.client.updateStatus<Gslb>(gslbType, { ...copied, status: { ...status!, conditions } }),
     );
     await renew();
     const view = await read([copy, us]);
@@ -107,7 +106,7 @@ test("tells a dead operator from a blocked port, and shows what it can of a clus
       /^Check .*RBAC/,
     );
     assert.match((await fleet.complete(view.host(main))).clusters[0]!.explanation!.problem!, /outdated/);
-    await fleet.complete(copy.client.delete(gslbType, key));
+    await fleet.complete(copy.client.updateStatus<Gslb>(gslbType, { ...copied, metadata }));
     await fleet.setReady("eu", "main", true);
     await fleet.pass(3000);
   });

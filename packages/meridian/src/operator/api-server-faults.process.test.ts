@@ -7,7 +7,7 @@ import { test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { clientFromEnvironment } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
-import { customResourceDefinitions } from "@meridian/gslb";
+import { customResourceDefinitions, gslbType } from "@meridian/gslb";
 import { customResourceDefinitionType, namespaceType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
@@ -70,8 +70,10 @@ async function open(t: TestContext) {
   return {
     client,
     data,
-    kubeconfig,
     answers,
+    cli: async (...args: string[]): Promise<string> =>
+      (await promisify(execFile)(process.execPath, [bundledMain, ...args, "--kubeconfig", kubeconfig]))
+        .stdout,
     whileStopped: async (action: () => Promise<void>) => {
       await apiServer.stop();
       await action();
@@ -97,10 +99,8 @@ test("a running operator follows health after the API server is restored from a 
 });
 
 test("explain warns that its data is out of date while writes are rejected", async (t) => {
-  const { client, kubeconfig } = await open(t);
-  const explain = async () =>
-    (await promisify(execFile)(process.execPath, [bundledMain, "explain", host, "--kubeconfig", kubeconfig]))
-      .stdout;
+  const { client, cli } = await open(t);
+  const explain = () => cli("explain", host);
   await eventually("the host is known", explain, { everyMs: 500 });
   await createDownWebhook(client, ["gslbs/status", "dnsendpoints"]);
   await setBackendReady(client, "app", false);
@@ -110,4 +110,24 @@ test("explain warns that its data is out of date while writes are rejected", asy
       assert.match(await explain(), /the report for eu may be out of date, because the API server rejects/),
     { everyMs: 2_000 },
   );
+});
+
+test("status and explain report a DNSEndpoint that an orphan deletion left behind", async (t) => {
+  const { client, cli, answers } = await open(t);
+  const explain = () => cli("explain", host);
+  const explains = (what: string, check: (text: string) => void) =>
+    eventually(what, async () => check(await explain()), { everyMs: 500 });
+  await explains("the decision is stored", (text) => assert.match(text, /decision +eu: 192/));
+  await client.delete(gslbType, { namespace: "demo", name: "app" }, { propagationPolicy: "Orphan" });
+  await explains("explain reports it", (text) =>
+    assert.match(text, /problem .* served regardless of health/),
+  );
+  assert.doesNotMatch(await explain(), /^ +(?:Gslb|health|decision) /m);
+  assert.match(await cli("status"), /Gslb demo\/app in eu: it was deleted, .*\(OrphanedDNSEndpoint\)/);
+  await setBackendReady(client, "app", false);
+  await answers([target]);
+
+  await createGslb(client, "app", { strategy: { type: "roundRobin" } });
+  await answers([]);
+  await explains("the problem ends", (text) => assert.doesNotMatch(text, /regardless of health/));
 });
