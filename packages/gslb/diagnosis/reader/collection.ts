@@ -49,7 +49,7 @@ export class Collection<T extends KubeObject> {
   #isNotFound = false;
 
   constructor(runtime: InformerRuntime, options: CollectionOptions) {
-    this.#runtime = runtime;
+    this.#runtime = { ...runtime, detectsRestores: true };
     this.#options = options;
     this.ready = this.#ready.promise;
   }

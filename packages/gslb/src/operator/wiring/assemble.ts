@@ -51,9 +51,10 @@ export function assembleOperator(
 ): OperatorParts {
   const { client, config, authority, meter } = options;
 
+  const informerRuntime = { ...baseRuntime, detectsRestores: true };
+  const snapshot = new LocalSnapshot(informerRuntime, options, tasks);
   // Every informer that is built with this runtime is part of the snapshot.
-  const snapshot = new LocalSnapshot(baseRuntime, options, tasks);
-  const runtime = { ...baseRuntime, informerObserver: snapshot, detectsRestores: true };
+  const runtime = { ...informerRuntime, informerObserver: snapshot };
 
   // Sources: informer caches, peer views, keys and zones.
   const sources = createSources(runtime, options, tasks);
