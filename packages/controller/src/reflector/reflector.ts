@@ -180,7 +180,7 @@ export class Reflector {
 
   /**
    * A server whose storage was restored from a backup accepts a watch from a version that it has not reached, and sends
-   * nothing until it has. So this compares the versions beside a resumed watch, without delaying it.
+   * nothing until it has. So this compares the versions while the resumed watch runs.
    */
   async #relistIfRestored(version: string, signal: AbortSignal): Promise<void> {
     const { client, type, mapLimit } = this.#options;

@@ -321,7 +321,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
       if (!shard.entries.has(key)) shard.unsavedSinceMs.set(key, this.#runtime.clock.monotonicMs());
   }
 
-  /** Writes nothing if the ConfigMap has this content already, and is no older copy. */
+  /** Writes nothing if the ConfigMap has this content already, and its time is not older. */
   async #save(name: string, content: StandingContent, signal: AbortSignal): Promise<ConfigMap> {
     const { client, namespace } = this.#options;
     const { savedAt } = this.#shard(name);
@@ -335,7 +335,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
     return (await createOrUpdate(client, configMapType, { desired, mutate, signal })).object;
   }
 
-  /** Puts back what a follower last read, with its original time, so that it never replaces or outdates a newer write. */
+  /** Puts back what a follower last read, with its original time, so that it never replaces a write with a later time. */
   async #writeBack(name: string, shard: Shard, signal: AbortSignal): Promise<void> {
     const { client, namespace } = this.#options;
     const { stored: entries, isFull = false, savedAt } = shard;

@@ -38,7 +38,7 @@ export interface ClusterSection {
   readonly stale?: string | undefined;
   /** Why there is no explanation, for a cluster that is not `unreachable`. */
   readonly problem?: string | undefined;
-  /** The parts of the cluster that could not be read. */
+  /** Why the explanation may be incomplete or out of date. */
   readonly warnings?: readonly string[];
   /** Empty if the DNS server was not queried. */
   readonly answers: readonly ServedAnswer[];

@@ -4,15 +4,15 @@ import type { Runtime } from "@meridian/runtime";
 import { MissingPermissions } from "./missing-permissions.ts";
 
 export interface ResponseObserver {
-  /** Pass it to the operator's client. */
+  /** The client's `onResponse` option. */
   readonly onResponse: (subject: RequestSubject, error?: ApiError) => void;
-  /** Pass them to the operator. */
+  /** The operator's options of the same names. */
   readonly reports: {
     readonly [Name in "missingPermissions" | "rejectedWrites"]: NonNullable<OperatorOptions[Name]>;
   };
 }
 
-/** Learns from the API server's responses which of the operator's requests it refuses. */
+/** Tracks the operator's requests that the API server denies or rejects. */
 export function observeResponses(
   runtime: Pick<Runtime, "clock" | "log">,
   operatorNamespace: string,
