@@ -128,7 +128,7 @@ function migrationTests(index: 0 | 1, installFlags: string): void {
   });
 }
 
-if (await enterSandbox())
+if (await enterSandbox({ peers: ["coredns"] }))
   describe("migration from k8gb and back", { concurrency: 2 }, () => {
     before(async () => {
       clusters = await startClusters();

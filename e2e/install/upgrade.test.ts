@@ -38,7 +38,7 @@ async function failOverAndBack(): Promise<void> {
   });
 }
 
-if (await enterSandbox([previousRelease]))
+if (await enterSandbox({ commits: [previousRelease] }))
   describe("an upgrade from the previous release", () => {
     before(async () => {
       fleet = await InstalledFleet.start([previousRelease]);

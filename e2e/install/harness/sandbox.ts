@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { boundCommand } from "../../../test/support/bound-command.ts";
 import { installed } from "../../../test/support/command.ts";
 import { buildImage, commitAbsence, imageAbsence } from "../../../test/support/image.ts";
-import { peerProgram } from "../../../test/support/peer-programs.ts";
+import { peerProgram, type PeerName } from "../../../test/support/peer-programs.ts";
 import { realControlPlaneAbsence } from "../../../test/support/real-control-plane.ts";
 import { cgroupFolders, hierarchies, isolatedCommand } from "./isolation.ts";
 import { cniFolder, startRouter } from "./network.ts";
@@ -20,10 +20,13 @@ const tools = [
  * Restarts this test file in its own namespaces and cgroup subtree, with no route out and its temporary files on a tmpfs.
  * However the test ends, the kernel then removes every process, mount, file and network in it.
  *
- * @param commits earlier commits whose images the test needs
+ * @param needs earlier commits whose images the test needs, and programs other than the control plane's
  * @returns true in the restarted process, where the tests are to be defined
  */
-export async function enterSandbox(commits: readonly string[] = []): Promise<boolean> {
+export async function enterSandbox(
+  needs: { readonly commits?: readonly string[]; readonly peers?: readonly PeerName[] } = {},
+): Promise<boolean> {
+  const { commits = [], peers = [] } = needs;
   if (process.env[marker] !== undefined) {
     await startRouter();
     return true;
@@ -35,7 +38,7 @@ export async function enterSandbox(commits: readonly string[] = []): Promise<boo
   }
   // Building needs the package registries, which the sandbox cannot reach.
   for (const commit of [undefined, ...commits]) await buildImage(commit);
-  for (const peer of ["etcd", "kube-apiserver", "coredns"] as const) await peerProgram(peer);
+  for (const peer of ["etcd", "kube-apiserver", ...peers] as const) await peerProgram(peer);
   process.exit(await runInSandbox([process.execPath, ...process.execArgv, ...process.argv.slice(1)]));
 }
 
