@@ -37,7 +37,10 @@ export interface InformerRuntime {
 }
 
 /** What an `InformerObserver` can use of an informer. */
-export type ObservedInformer = Pick<Informer, "id" | "status" | "encoded" | "restore" | "relist">;
+export type ObservedInformer = Pick<
+  Informer,
+  "id" | "status" | "encoded" | "restore" | "relist" | "retryNow"
+>;
 
 /** Tracks a program's running informers, for example to save their caches and restore them after a restart. */
 export interface InformerObserver {
@@ -414,6 +417,11 @@ export class Informer<T extends ObjectLike = KubeObject> {
    */
   relist(reason: string): void {
     for (const reflector of this.#reflectors) reflector.relist(new Error(reason));
+  }
+
+  /** Retries a failed list or watch without waiting for the backoff. Call it when the API server is known to be back. */
+  retryNow(): void {
+    for (const reflector of this.#reflectors) reflector.retryNow();
   }
 
   /**

@@ -54,6 +54,7 @@ export class Reflector {
   /** Whether a watch has ended or failed since the last list. The server can then have been restored, even if no request failed. */
   #isResuming = false;
   #abortWatch: ((reason: unknown) => void) | undefined;
+  #endPause: (() => void) | undefined;
   #lastActivityMs = Number.NEGATIVE_INFINITY;
   #counts = {
     replaces: 0,
@@ -112,6 +113,11 @@ export class Reflector {
   relist(cause: Error): void {
     this.#relistCause ??= cause;
     this.#abortWatch?.(cause);
+  }
+
+  /** Ends the current backoff, if there is one. */
+  retryNow(): void {
+    this.#endPause?.();
   }
 
   /**
@@ -208,7 +214,10 @@ export class Reflector {
     signal: AbortSignal,
   ): Promise<void> {
     const waitMs = Math.max(backoffMs(pause.failures, this.#random.float()), pause.atLeastMs);
-    await this.#clock.sleep(waitMs, signal);
+    using deadline = deadlineSignal(this.#clock, { signal });
+    // A Retry-After is the server's own request, so it still applies.
+    this.#endPause = pause.atLeastMs > 0 ? undefined : () => deadline.abort(undefined);
+    await this.#clock.sleep(waitMs, deadline.signal).catch(() => signal.throwIfAborted());
     this.#step({ seen: "pause over" });
   }
 
