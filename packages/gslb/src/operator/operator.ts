@@ -57,6 +57,8 @@ export interface OperatorReplica extends Operator {
   hasReadySibling(): boolean;
   /** The age of the local snapshot while this replica answers from it, and otherwise `undefined`. */
   snapshotAgeSeconds(): number | undefined;
+  /** Whether the last attempt to write the local snapshot failed. */
+  isSnapshotWriteFailing(): boolean;
 }
 
 /**
@@ -107,6 +109,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
       return startProblem ?? parts.watchdog.problem;
     },
     snapshotAgeSeconds: () => parts.snapshot.ageSeconds,
+    isSnapshotWriteFailing: () => parts.snapshot.isWriteFailing,
     hasReadySibling: () => parts.siblings().length > 0,
     announceRestart(delayMs = 0) {
       const announce = (): number => {

@@ -43,7 +43,7 @@ export async function startUp(
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   parts.fleetReporting.watchPublishing();
-  await parts.snapshot.open(parts.cache.budget);
+  await parts.snapshot.open(parts.leadership, parts.cache.budget);
   watchSerials(parts, config);
   await syncCaches(runtime, parts, options);
   await Promise.all([loadKeys(runtime, parts, config), loadFleetState(runtime, parts)]);

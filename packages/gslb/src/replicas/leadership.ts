@@ -1,10 +1,10 @@
 import { EventEmitter } from "node:events";
 import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/controller";
-import { untilAborted, type Runtime } from "@meridian/runtime";
+import { untilAborted, whileWaiting, type Runtime } from "@meridian/runtime";
 import { operatorLeaseName } from "../state/leader-lease.ts";
 
 export interface LeadershipOptions {
-  /** Without it, this is the only replica and always leads. */
+  /** Without it, this is the only replica, and leads unless it is suspended. */
   readonly election?:
     | {
         readonly client: Pick<KubeClient, "get" | "create" | "update">;
@@ -39,6 +39,7 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #elector: LeaderElector | undefined;
   #term: LeaderTerm | undefined;
+  #suspension: Promise<void> | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadershipOptions) {
     super();
@@ -50,7 +51,7 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
   }
 
   get isLeading(): boolean {
-    return this.#elector === undefined || this.#term?.leading === true;
+    return this.#elector === undefined ? this.#suspension === undefined : this.#term?.leading === true;
   }
 
   /** When this replica last saw another one renew the Lease, in monotonic milliseconds. `undefined` for the leader. */
@@ -66,10 +67,19 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     return this.#elector?.annotations[unsavedAnnotation]?.split(",").includes(configMap) === true;
   }
 
+  /** Keeps this replica from becoming the leader, or from leading without an election, until `end` resolves. */
+  async suspendUntil(end: Promise<void>): Promise<void> {
+    this.#suspension = end;
+    await end;
+    this.#suspension = undefined;
+    if (this.#elector === undefined) this.emit("elected");
+  }
+
   /** Takes part in the election until the signal aborts, then releases the Lease. */
   async run(signal: AbortSignal): Promise<void> {
     while (this.#elector !== undefined && !signal.aborted) {
       try {
+        if (this.#suspension !== undefined) await whileWaiting(this.#suspension, signal);
         await this.#elector.run(signal, (term) => this.#lead(term));
       } catch (error) {
         if (!signal.aborted) this.#runtime.log.warn("lost leadership", { error });

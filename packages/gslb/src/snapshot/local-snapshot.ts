@@ -10,7 +10,7 @@ import { mebibytesText } from "../config/budget-config.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { findOutage } from "./api-outage.ts";
+import { findOutage, type OutageProbe } from "./api-outage.ts";
 import { withOmissions, withoutOmissions, type Omissions } from "./saved-omissions.ts";
 import { decodeSnapshot, fromPages, type Snapshot, type SnapshotOwner } from "./snapshot-file.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
@@ -22,12 +22,19 @@ interface Options {
   readonly version?: string | undefined;
 }
 
+/** The part of `Leadership` that the snapshot needs. */
+interface Suspendable {
+  suspendUntil(end: Promise<void>): Promise<void>;
+}
+
 type Step = (signal: AbortSignal) => Promise<void>;
 
 const firstProbeTimeoutMs = 2_000;
 /** Later probes compete with the startup for the CPU, which must not look like an outage. */
 const laterProbeTimeoutMs = 10_000;
 const checkMs = 1_000;
+/** Longer than an informer's backoff and a list. A cache that takes longer may never be listed, as when RBAC forbids it. */
+const catchUpMsMax = 60_000;
 /** A write holds the pages, the text, its bytes, and the old and new file in a memory-backed volume. */
 const copiesPerWrite = 5;
 
@@ -51,6 +58,7 @@ export class LocalSnapshot implements InformerObserver {
   #caches: Snapshot["caches"] = {};
   #confirmedAt = 0;
   #omissions: Omissions | undefined;
+  #writer: SnapshotWriter | undefined;
 
   constructor(runtime: Runtime, options: Options, tasks: TaskScope) {
     this.#runtime = runtime;
@@ -63,6 +71,11 @@ export class LocalSnapshot implements InformerObserver {
   get ageSeconds(): number | undefined {
     if ([...this.#restored].every(({ status }) => status.replaces > 0)) return undefined;
     return Math.max(0, Math.round((this.#runtime.clock.now() - this.#confirmedAt) / 1000));
+  }
+
+  /** Whether the last attempt to write the file failed. */
+  get isWriteFailing(): boolean {
+    return this.#writer?.isFailing === true;
   }
 
   /** All running informers of the operator. */
@@ -81,20 +94,23 @@ export class LocalSnapshot implements InformerObserver {
   }
 
   /** Checks the API server, and keeps checking until `startSaving`. Call it before any informer runs. */
-  async open(omissions?: Omissions): Promise<void> {
+  async open(leadership: Suspendable, omissions?: Omissions): Promise<void> {
     this.#omissions = omissions;
-    const { client, config } = this.#options;
-    const { snapshot: settings, podNamespace: namespace } = config;
+    const { snapshot: settings } = this.#options.config;
     if (settings === undefined) return;
     const { clock } = this.#runtime;
     const { signal } = this.#startup;
-    let outage = await findOutage(clock, { client, namespace, signal, timeoutMs: firstProbeTimeoutMs });
+    let outage = await this.#findOutage({ signal, timeoutMs: firstProbeTimeoutMs });
     this.#startup.start("fall back to the snapshot", async () => {
       while (outage === undefined) {
         await clock.sleep(checkMs, signal);
-        outage = await findOutage(clock, { client, namespace, signal, timeoutMs: laterProbeTimeoutMs });
+        outage = await this.#findOutage({ signal, timeoutMs: laterProbeTimeoutMs });
       }
-      await this.#use(settings, outage.error);
+      if (!(await this.#use(settings, outage.error))) return;
+      // A leader would overwrite what was stored after the snapshot, such as a running failback delay.
+      this.#tasks.start("catch up before leading", (running) =>
+        leadership.suspendUntil(this.#catchUp(running)),
+      );
     });
   }
 
@@ -112,6 +128,7 @@ export class LocalSnapshot implements InformerObserver {
       informers: this.#informers,
       encode: (informer) => withOmissions(informer, this.#omissions),
     });
+    this.#writer = writer;
     this.#tasks.start("write the snapshot", (signal) => writer.run(signal));
   }
 
@@ -145,6 +162,43 @@ export class LocalSnapshot implements InformerObserver {
     return informer;
   }
 
+  #findOutage(probe: Pick<OutageProbe, "signal" | "timeoutMs">): ReturnType<typeof findOutage> {
+    const { client, config } = this.#options;
+    return findOutage(this.#runtime.clock, { client, namespace: config.podNamespace, ...probe });
+  }
+
+  /** Informers that start later in the startup are restored too. */
+  get #isInUse(): boolean {
+    return !this.#startup.signal.aborted || this.ageSeconds !== undefined;
+  }
+
+  /** Resolves when the restored objects have been replaced, or when the API server has been back for `catchUpMsMax`. */
+  async #catchUp(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#runtime;
+    let endMs = Infinity;
+    while (this.#isInUse && clock.monotonicMs() < endMs) {
+      if ((await this.#findOutage({ signal, timeoutMs: firstProbeTimeoutMs })) !== undefined)
+        endMs = Infinity;
+      else if (endMs === Infinity) {
+        endMs = clock.monotonicMs() + catchUpMsMax;
+        for (const informer of this.#informers) informer.retryNow();
+      }
+      await clock.sleep(checkMs, signal);
+    }
+  }
+
+  /** A writer removes a file that it cannot replace. Where it can do neither, the file stays however outdated it is. */
+  async #folderProblem(path: string): Promise<string | undefined> {
+    const { disk } = this.#runtime;
+    try {
+      await disk.replace(`${path}.probe`, new Uint8Array());
+      await disk.remove(`${path}.probe`);
+      return undefined;
+    } catch (cause) {
+      return `it may be outdated, because its folder is not writable: ${messageOf(cause)}`;
+    }
+  }
+
   /** A file that this operator has written takes at most a fifth of the limit. */
   async #readFile(path: string): Promise<Uint8Array | undefined> {
     const { disk } = this.#runtime;
@@ -157,21 +211,24 @@ export class LocalSnapshot implements InformerObserver {
     return whole ?? (await file?.read(0, file.sizeBytes));
   }
 
-  async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<void> {
+  /** @returns whether the snapshot is usable, and now in use */
+  async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<boolean> {
     const { clock, log } = this.#runtime;
     const expected = {
       owner: this.#owner,
       maxAgeSeconds,
       cacheBytes: this.#options.config.budget?.cacheBytes,
     };
-    const snapshot = await this.#readFile(path.slice(1)).then(
+    const read = await this.#readFile(path.slice(1)).then(
       (bytes) => bytes && decodeSnapshot(bytes, { ...expected, now: clock.now() }),
       (cause: unknown) => `it cannot be read: ${messageOf(cause)}`,
     );
-    if (this.#startup.signal.aborted) return;
+    const snapshot = typeof read === "object" ? ((await this.#folderProblem(path.slice(1))) ?? read) : read;
+    if (this.#startup.signal.aborted) return false;
     if (typeof snapshot !== "object") {
       const problem = snapshot ?? "the file does not exist";
-      return log.warn("waiting for the API server, because there is no usable snapshot", { path, problem });
+      log.warn("waiting for the API server, because there is no usable snapshot", { path, problem });
+      return false;
     }
     this.#caches = snapshot.caches;
     this.#confirmedAt = snapshot.confirmedAt;
@@ -180,10 +237,10 @@ export class LocalSnapshot implements InformerObserver {
     const confirmedAt = new Date(snapshot.confirmedAt).toISOString();
     log.warn("the API server is unavailable; starting from the snapshot", { path, confirmedAt, error });
     this.#tasks.start("report the end of the snapshot's use", async (signal) => {
-      while (!this.#startup.signal.aborted || this.ageSeconds !== undefined)
-        await clock.sleep(checkMs, signal);
+      while (this.#isInUse) await clock.sleep(checkMs, signal);
       log.info("caught up with the API server; the snapshot is no longer in use");
     });
+    return true;
   }
 
   #restore(informer: ObservedInformer): void {

@@ -50,6 +50,10 @@ export class SnapshotWriter {
     this.#options = options;
   }
 
+  get isFailing(): boolean {
+    return this.#isFailing;
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
     for (;;) {
@@ -122,7 +126,7 @@ export class SnapshotWriter {
       this.#writtenAt = confirmedAt;
     } catch (error) {
       if (!this.#isFailing)
-        log.warn("failed to write the snapshot; check MERIDIAN_SNAPSHOT_FILE and its volume", {
+        log.warn("failed to write the snapshot, so a restart would have to wait for the API server", {
           path,
           error,
         });

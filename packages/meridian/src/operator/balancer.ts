@@ -190,7 +190,7 @@ export async function startBalancer(
       );
       registerInformerMetrics(registry, operator.copies);
       registerGslbMetrics(registry, operator.readings, programVersion);
-      registerSnapshotMetrics(registry, () => started.snapshotAgeSeconds());
+      registerSnapshotMetrics(registry, started);
     });
     return operator;
   };

@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { KubeClient } from "@meridian/controller";
-import { drainConfigMap, gslbType } from "@meridian/gslb";
+import { drainConfigMap, gslbType, type Gslb } from "@meridian/gslb";
 import { configMapType, endpointSliceType, ingressType, serviceType } from "@meridian/kube";
 import type { Disk, HttpHandler } from "@meridian/runtime";
 import { Simulation, type SimLogLine } from "@meridian/runtime/sim";
@@ -29,6 +29,7 @@ const servers = { eu: "10.0.0.1", us: "10.0.0.2" } as const;
 const apiServers = { eu: "10.0.1.1", us: "10.0.1.2" } as const;
 const targets = { eu: "192.0.2.1", us: "198.51.100.1" } as const;
 const file = "run/snapshot";
+const ref = { namespace: "demo", name: "app" };
 
 type Tag = keyof typeof servers;
 
@@ -112,8 +113,7 @@ async function startFleet(annotations: Settings = {}) {
   logged.length = 0;
   /** Drops all packets between eu's replica and its API server. */
   const cut = () => simulation.partition("eu", "eu-api");
-  const complete = (work: Promise<unknown>) =>
-    simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
+  const complete = <T>(work: Promise<T>) => simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
   return { simulation, eu, us, pass, cut, complete, logged };
 }
 
@@ -187,6 +187,57 @@ test("a failback delay survives", async () => {
   assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us]);
   await pass(140_000);
   assert.deepEqual([eu.answer(), us.answer()], [targets.eu, targets.eu]);
+});
+
+for (const election of ["true", "false"])
+  test(`an older snapshot does not end a failback delay, with MERIDIAN_LEADER_ELECTION=${election}`, async () => {
+    const { eu, us, pass } = await startFleet({ "meridian/failback-delay": "manual" });
+    const older = eu.node.disk.read(file)!;
+    for (const isReady of [false, true]) {
+      await eu.setReady(isReady);
+      await pass(5_000);
+    }
+    eu.intercept = async () => unavailable;
+    eu.node.crash("process");
+    eu.node.disk.write(file, older);
+    eu.node.restart();
+    await eu.start({ MERIDIAN_LEADER_ELECTION: election });
+    await pass(60_000);
+    assert.equal(eu.answer(), targets.eu);
+
+    // Any other request would be enough to become the leader.
+    eu.intercept = async (target) => (target.includes("=meridian/standing") ? unavailable : undefined);
+    await pass(20_000);
+    assert.equal(eu.balancer.operator.readings.isLeading, false);
+    eu.intercept = async () => undefined;
+    await pass(60_000);
+    assert.equal(eu.balancer.operator.readings.isLeading, true);
+    assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us]);
+  });
+
+test("a restored replica catches up and writes within seconds after a long outage", async () => {
+  const { eu, pass, complete } = await startFleet();
+  eu.intercept = async (target) => (target.includes("endpointslices/") ? undefined : unavailable);
+  await eu.restart({ MERIDIAN_LEADER_ELECTION: "false" });
+  await eu.setReady(false);
+  await pass(120_000);
+  eu.intercept = async () => undefined;
+  await pass(5_000);
+  assert.match(await eu.page("/metrics"), /^meridian_snapshot_in_use 0$/m);
+  assert.equal(eu.answer(), targets.us);
+  const { status } = await complete(eu.client.get<Gslb>(gslbType, ref));
+  assert.deepEqual(status?.serviceHealth, { [`app.${zone}`]: "Unhealthy" });
+});
+
+test("a restored replica leads after a minute if one cache cannot be listed", async () => {
+  const { eu, pass } = await startFleet();
+  eu.intercept = async () => unavailable;
+  await eu.restart();
+  await pass(10_000);
+  eu.intercept = async (target) => (target.includes("/ingresses") ? unavailable : undefined);
+  await pass(90_000);
+  assert.match(await eu.page("/metrics"), /^meridian_snapshot_in_use 1$/m);
+  assert.equal(eu.balancer.operator.readings.isLeading, true);
 });
 
 test("a start with a working API server ignores the snapshot, despite slow lists and one failed request", async () => {
@@ -289,15 +340,31 @@ test("a failing disk is logged once, affects no answer, and is written to again 
   await pass(20_000);
   assert.equal(eu.answer(), targets.us);
   assert.equal(logged.filter(({ message }) => message.startsWith("failed to write the snapshot")).length, 1);
+  assert.match(await eu.page("/metrics"), /^meridian_snapshot_write_failing 1$/m);
   eu.node.disk.fail(undefined);
   await pass(2_000);
+  assert.match(await eu.page("/metrics"), /^meridian_snapshot_write_failing 0$/m);
   cut();
   await eu.restart();
   await pass(3_000);
   assert.equal(eu.answer(), targets.us);
 });
 
-const ref = { namespace: "demo", name: "app" };
+test("a snapshot in a read-only folder is not used, because it could be neither replaced nor removed", async (t) => {
+  const { eu, pass, cut, logged } = await startFleet();
+  for (const method of ["replace", "remove"] as const)
+    t.mock.method(Object.getPrototypeOf(eu.node.runtime.disk) as Disk, method, () =>
+      Promise.reject(new Error("EROFS")),
+    );
+  await eu.setReady(false);
+  await pass(5_000);
+  cut();
+  await eu.restart();
+  await pass(10_000);
+  assert.match(await eu.page("/readyz"), /^503 not ready: waiting for the API server/);
+  assert.match(JSON.stringify(logged), /it may be outdated, because its folder is not writable: EROFS/);
+});
+
 const smallCaches = { MERIDIAN_BUDGET_CACHE_MIB: "1" };
 
 test("a snapshot file that exceeds the cache budget is not read", async () => {
