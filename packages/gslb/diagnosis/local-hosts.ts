@@ -10,7 +10,7 @@ import { canonicalName } from "../src/names/dns-name.ts";
 import type { PublishedPolicy } from "../src/policy/published-policy.ts";
 import { addressObject } from "../src/references/reference-target.ts";
 import { deletedGslbIn } from "../src/resources/deleted-gslb.ts";
-import { hasStrategyLabel, type DnsEndpoint } from "../src/resources/dns-endpoint.ts";
+import { hasStrategyLabel, isPeerOnlyEndpoint, type DnsEndpoint } from "../src/resources/dns-endpoint.ts";
 import type { ServiceHealthPolicy, Gslb } from "../src/resources/gslb.ts";
 import { parseDecisions } from "../src/status/decision-annotation.ts";
 import {
@@ -188,6 +188,7 @@ function graceFault(
 function hasLostOwner(endpoint: DnsEndpoint): boolean {
   return (
     controllerOf(endpoint) === undefined &&
+    !isPeerOnlyEndpoint(endpoint) &&
     deletedGslbIn(endpoint) === undefined &&
     parseDecisions(endpoint) !== "missing"
   );
@@ -199,7 +200,7 @@ function orphanFault({ metadata }: DnsEndpoint, hosts: readonly string[]): GslbF
     type: orphanReason,
     status: "True",
     reason: orphanReason,
-    message: "it was deleted, but its DNSEndpoint remains, and is served regardless of health",
+    message: "it was deleted, but the records of its DNSEndpoint are still served regardless of health",
     hosts,
   };
 }

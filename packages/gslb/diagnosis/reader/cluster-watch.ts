@@ -138,7 +138,7 @@ export class ClusterWatch {
       hasDecisions: this.parsedState !== "missing" || !isStateKnown || this.publishFailure !== undefined,
       ignoredGslbs: new Set(this.published?.ignoredGslbs),
       // k8gb serves such a DNSEndpoint until it is garbage collected.
-      skipsOrphans: this.published !== undefined && objects.hasAllGslbs && objects.endpoints.isListed,
+      skipsLeftovers: this.published !== undefined && objects.hasAllGslbs && objects.endpoints.isListed,
     });
   }
 

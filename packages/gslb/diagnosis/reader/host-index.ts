@@ -17,7 +17,7 @@ interface OperatorFacts {
   /** The Gslbs that the operator does not cache, so that their status and DNSEndpoint are outdated. */
   readonly ignoredGslbs: ReadonlySet<string>;
   /** Whether a DNSEndpoint without its Gslb, or a terminating Gslb without its DNSEndpoint, can be taken as a leftover, which the operator does not serve. */
-  readonly skipsOrphans: boolean;
+  readonly skipsLeftovers: boolean;
 }
 
 /** One cluster's hosts, updated one Gslb or DNSEndpoint at a time. Keys are `namespace/name`. */
@@ -87,7 +87,7 @@ export class HostIndex {
    * @returns the hosts that may have changed
    */
   update(objects: ClusterObjects, facts: OperatorFacts): readonly string[] {
-    const { hasDecisions, ignoredGslbs, skipsOrphans } = facts;
+    const { hasDecisions, ignoredGslbs, skipsLeftovers } = facts;
     const ignoredBefore = this.#builtFrom?.ignoredGslbs ?? new Set();
     const changedKeys = new Set(objects.takeChangedKeys());
     for (const key of [...ignoredBefore, ...ignoredGslbs])
@@ -95,7 +95,7 @@ export class HostIndex {
     const isIncremental =
       this.#builtFrom?.objects === objects &&
       this.#builtFrom.hasDecisions === hasDecisions &&
-      this.#builtFrom.skipsOrphans === skipsOrphans;
+      this.#builtFrom.skipsLeftovers === skipsLeftovers;
     const keys = isIncremental
       ? changedKeys
       : new Set([
@@ -118,10 +118,11 @@ export class HostIndex {
       try {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignoredDecisions.add(key);
         const gslb = objects.gslb(key);
-        const isOrphan = gslb === undefined && served !== undefined && isGslbReference(controllerOf(served));
+        const awaitsCollection =
+          gslb === undefined && served !== undefined && isGslbReference(controllerOf(served));
         // The operator drops a terminating Gslb with its DNSEndpoint, and leaves its status as it was.
         const isDropped = gslb?.metadata.deletionTimestamp !== undefined && endpoint === undefined;
-        const isUnserved = ignoredGslbs.has(key) || (skipsOrphans && (isOrphan || isDropped));
+        const isUnserved = ignoredGslbs.has(key) || (skipsLeftovers && (awaitsCollection || isDropped));
         const found = isUnserved ? noHosts : localHosts(gslb, served, hasDecisions);
         const names = staticNames(served);
         return [...this.#set(key, found), ...this.#setStatic(key, names)];
