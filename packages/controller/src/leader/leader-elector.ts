@@ -49,6 +49,8 @@ export class LeaderElector {
   readonly #times: ElectionTimes;
   readonly #candidate: Candidate;
   #view: LeaseView = emptyLeaseView;
+  #readAtMs = -Infinity;
+  #changedAtMs = -Infinity;
   /** When the last successful renewal was sent. */
   #renewed: Moment | undefined;
   #term: RenewableTerm | undefined;
@@ -76,9 +78,12 @@ export class LeaderElector {
     return this.#options.name;
   }
 
-  /** When this candidate last saw the Lease change, as by a renewal, in monotonic milliseconds. */
+  /**
+   * When this candidate last saw the Lease change, as by a renewal, in monotonic milliseconds. The first read, and the first
+   * after an outage, do not count, because the change may be much older.
+   */
   get leaseChangedAtMs(): number {
-    return this.#view.unchangedSinceMs;
+    return this.#changedAtMs;
   }
 
   /** The Lease's annotations, as last read or written. */
@@ -278,7 +283,12 @@ export class LeaderElector {
   }
 
   #observe(lease: Lease | undefined): void {
-    this.#view = viewAfter(this.#view, lease, this.#clock.monotonicMs());
+    const nowMs = this.#clock.monotonicMs();
+    const { unchangedSinceMs } = this.#view;
+    this.#view = viewAfter(this.#view, lease, nowMs);
+    const hasMissedRead = nowMs - this.#readAtMs > this.#times.retryPeriodMs * (2 + retryJitter);
+    if (this.#view.unchangedSinceMs !== unchangedSinceMs && !hasMissedRead) this.#changedAtMs = nowMs;
+    this.#readAtMs = nowMs;
   }
 
   #noteLost(lost: ControllerError): void {
