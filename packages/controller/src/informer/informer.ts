@@ -39,7 +39,7 @@ export interface InformerRuntime {
 /** What an `InformerObserver` can use of an informer. */
 export type ObservedInformer = Pick<
   Informer,
-  "id" | "status" | "encoded" | "restore" | "relist" | "retryNow"
+  "id" | "type" | "status" | "encoded" | "restore" | "relist" | "retryNow"
 >;
 
 /** Tracks a program's running informers, for example to save their caches and restore them after a restart. */

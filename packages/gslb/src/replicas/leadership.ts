@@ -51,7 +51,12 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
   }
 
   get isLeading(): boolean {
-    return this.#elector === undefined ? this.#suspension === undefined : this.#term?.leading === true;
+    return this.#elector === undefined ? !this.isSuspended : this.#term?.leading === true;
+  }
+
+  /** See `suspendUntil`. */
+  get isSuspended(): boolean {
+    return this.#suspension !== undefined;
   }
 
   /** When this replica last saw another one renew the Lease, in monotonic milliseconds. `undefined` for the leader. */

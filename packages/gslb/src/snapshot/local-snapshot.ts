@@ -11,9 +11,10 @@ import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { findOutage, type OutageProbe } from "./api-outage.ts";
+import { catchUp } from "./catch-up.ts";
 import { withOmissions, withoutOmissions, type Omissions } from "./saved-omissions.ts";
 import { decodeSnapshot, fromPages, type Snapshot, type SnapshotOwner } from "./snapshot-file.ts";
-import { SnapshotWriter } from "./snapshot-writer.ts";
+import { folderProblem, SnapshotWriter } from "./snapshot-writer.ts";
 import type { StoredState } from "./stored-state.ts";
 
 interface Options {
@@ -22,26 +23,19 @@ interface Options {
   readonly version?: string | undefined;
 }
 
-/** The part of `Leadership` that the snapshot needs. */
-interface Suspendable {
-  suspendUntil(end: Promise<void>): Promise<void>;
-}
-
 type Step = (signal: AbortSignal) => Promise<void>;
 
 const firstProbeTimeoutMs = 2_000;
 /** Later probes compete with the startup for the CPU, which must not look like an outage. */
 const laterProbeTimeoutMs = 10_000;
 const checkMs = 1_000;
-/** Longer than an informer's backoff and a list. A cache that takes longer may never be listed, as when RBAC forbids it. */
-const catchUpMsMax = 60_000;
 /** A write holds the pages, the text, its bytes, and the old and new file in a memory-backed volume. */
 const copiesPerWrite = 5;
 
 /**
  * Saves all informer caches in a local file, and fills them from it if the API server is unavailable at startup. The
- * operator then starts as usual, and is in the same state as one that kept running through the outage: its requests fail,
- * and its informers replace the restored objects when they can list again. Leases are never saved.
+ * operator then starts as usual: its requests fail, and its informers replace the restored objects when they can list
+ * again. Until then it does not become the leader. Leases are never saved.
  *
  * Without `MERIDIAN_SNAPSHOT_FILE` it does nothing.
  */
@@ -69,7 +63,7 @@ export class LocalSnapshot implements InformerObserver {
 
   /** The age of the snapshot while any cache still holds its objects, and otherwise `undefined`. */
   get ageSeconds(): number | undefined {
-    if ([...this.#restored].every(({ status }) => status.replaces > 0)) return undefined;
+    if (this.#outdated().length === 0) return undefined;
     return Math.max(0, Math.round((this.#runtime.clock.now() - this.#confirmedAt) / 1000));
   }
 
@@ -94,7 +88,10 @@ export class LocalSnapshot implements InformerObserver {
   }
 
   /** Checks the API server, and keeps checking until `startSaving`. Call it before any informer runs. */
-  async open(leadership: Suspendable, omissions?: Omissions): Promise<void> {
+  async open(
+    leadership: { suspendUntil(end: Promise<void>): Promise<void> },
+    omissions?: Omissions,
+  ): Promise<void> {
     this.#omissions = omissions;
     const { snapshot: settings } = this.#options.config;
     if (settings === undefined) return;
@@ -106,11 +103,8 @@ export class LocalSnapshot implements InformerObserver {
         await clock.sleep(checkMs, signal);
         outage = await this.#findOutage({ signal, timeoutMs: laterProbeTimeoutMs });
       }
-      if (!(await this.#use(settings, outage.error))) return;
-      // A leader would overwrite what was stored after the snapshot, such as a running failback delay.
-      this.#tasks.start("catch up before leading", (running) =>
-        leadership.suspendUntil(this.#catchUp(running)),
-      );
+      if (await this.#use(settings, outage.error))
+        this.#tasks.start("catch up", (running) => leadership.suspendUntil(this.#catchUp(running)));
     });
   }
 
@@ -167,36 +161,18 @@ export class LocalSnapshot implements InformerObserver {
     return findOutage(this.#runtime.clock, { client, namespace: config.podNamespace, ...probe });
   }
 
-  /** Informers that start later in the startup are restored too. */
-  get #isInUse(): boolean {
-    return !this.#startup.signal.aborted || this.ageSeconds !== undefined;
+  #outdated(): readonly ObservedInformer[] {
+    return [...this.#restored].filter(({ status }) => status.replaces === 0);
   }
 
-  /** Resolves when the restored objects have been replaced, or when the API server has been back for `catchUpMsMax`. */
-  async #catchUp(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#runtime;
-    let endMs = Infinity;
-    while (this.#isInUse && clock.monotonicMs() < endMs) {
-      if ((await this.#findOutage({ signal, timeoutMs: firstProbeTimeoutMs })) !== undefined)
-        endMs = Infinity;
-      else if (endMs === Infinity) {
-        endMs = clock.monotonicMs() + catchUpMsMax;
-        for (const informer of this.#informers) informer.retryNow();
-      }
-      await clock.sleep(checkMs, signal);
-    }
-  }
-
-  /** A writer removes a file that it cannot replace. Where it can do neither, the file stays however outdated it is. */
-  async #folderProblem(path: string): Promise<string | undefined> {
-    const { disk } = this.#runtime;
-    try {
-      await disk.replace(`${path}.probe`, new Uint8Array());
-      await disk.remove(`${path}.probe`);
-      return undefined;
-    } catch (cause) {
-      return `it may be outdated, because its folder is not writable: ${messageOf(cause)}`;
-    }
+  #catchUp(signal: AbortSignal): Promise<void> {
+    return catchUp(this.#runtime, {
+      isApiServerBack: async () =>
+        (await this.#findOutage({ signal, timeoutMs: laterProbeTimeoutMs })) === undefined,
+      outdated: () => this.#outdated(),
+      isStarting: () => !this.#startup.signal.aborted,
+      signal,
+    });
   }
 
   /** A file that this operator has written takes at most a fifth of the limit. */
@@ -213,7 +189,7 @@ export class LocalSnapshot implements InformerObserver {
 
   /** @returns whether the snapshot is usable, and now in use */
   async #use({ path, maxAgeSeconds }: SnapshotConfig, error: unknown): Promise<boolean> {
-    const { clock, log } = this.#runtime;
+    const { clock, disk, log } = this.#runtime;
     const expected = {
       owner: this.#owner,
       maxAgeSeconds,
@@ -223,7 +199,7 @@ export class LocalSnapshot implements InformerObserver {
       (bytes) => bytes && decodeSnapshot(bytes, { ...expected, now: clock.now() }),
       (cause: unknown) => `it cannot be read: ${messageOf(cause)}`,
     );
-    const snapshot = typeof read === "object" ? ((await this.#folderProblem(path.slice(1))) ?? read) : read;
+    const snapshot = typeof read === "object" ? ((await folderProblem(disk, path)) ?? read) : read;
     if (this.#startup.signal.aborted) return false;
     if (typeof snapshot !== "object") {
       const problem = snapshot ?? "the file does not exist";
@@ -237,7 +213,8 @@ export class LocalSnapshot implements InformerObserver {
     const confirmedAt = new Date(snapshot.confirmedAt).toISOString();
     log.warn("the API server is unavailable; starting from the snapshot", { path, confirmedAt, error });
     this.#tasks.start("report the end of the snapshot's use", async (signal) => {
-      while (this.#isInUse) await clock.sleep(checkMs, signal);
+      while (!this.#startup.signal.aborted || this.ageSeconds !== undefined)
+        await clock.sleep(checkMs, signal);
       log.info("caught up with the API server; the snapshot is no longer in use");
     });
     return true;

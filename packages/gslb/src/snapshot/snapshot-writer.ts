@@ -1,6 +1,6 @@
 import type { ObservedInformer } from "@meridian/controller";
 import { WorkSlices } from "@meridian/dns";
-import type { Runtime } from "@meridian/runtime";
+import { messageOf, type Disk, type Runtime } from "@meridian/runtime";
 import { backgroundClock } from "@meridian/runtime/internal";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
 import { encodeSnapshot, toPages, type Page, type SnapshotOwner } from "./snapshot-file.ts";
@@ -135,6 +135,18 @@ export class SnapshotWriter {
       // An outdated snapshot could bring back addresses that this replica has withdrawn.
       await disk.remove(path.slice(1)).catch(() => {});
     }
+  }
+}
+
+/** The writer removes a file that it cannot replace. In a folder where it can do neither, an outdated file remains. */
+export async function folderProblem(disk: Disk, path: string): Promise<string | undefined> {
+  const probe = `${path.slice(1)}.probe`;
+  try {
+    await disk.replace(probe, new Uint8Array());
+    await disk.remove(probe);
+    return undefined;
+  } catch (cause) {
+    return `it may be outdated, because its folder is not writable: ${messageOf(cause)}`;
   }
 }
 

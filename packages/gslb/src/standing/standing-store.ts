@@ -288,7 +288,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   async #write(name: string, signal: AbortSignal): Promise<void> {
     const { leadership } = this.#options;
     const shard = this.#shard(name);
-    if (!leadership.isLeading && shard.isForced !== true) {
+    if (!leadership.isLeading && (shard.isForced !== true || leadership.isSuspended)) {
       leadership.unsaved.delete(name);
       return shard.isRolledBack === true ? this.#writeBack(name, shard, signal) : undefined;
     }

@@ -205,15 +205,31 @@ for (const election of ["true", "false"])
     await pass(60_000);
     assert.equal(eu.answer(), targets.eu);
 
-    // Any other request would be enough to become the leader.
+    // Only the standing cannot be listed. Requests for the Lease succeed.
     eu.intercept = async (target) => (target.includes("=meridian/standing") ? unavailable : undefined);
-    await pass(20_000);
+    await pass(120_000);
     assert.equal(eu.balancer.operator.readings.isLeading, false);
     eu.intercept = async () => undefined;
     await pass(60_000);
     assert.equal(eu.balancer.operator.readings.isLeading, true);
     assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us]);
   });
+
+test("a failback delay that began during the outage survives the Lease of the crashed process", async () => {
+  const { eu, us, pass } = await startFleet({ "meridian/failback-delay": "manual" });
+  eu.intercept = async () => unavailable;
+  eu.node.crash("process");
+  await pass(90_000);
+  eu.node.restart();
+  await eu.start();
+  await pass(60_000);
+  eu.intercept = async () => undefined;
+  for (let second = 0; second < 40; second++) {
+    assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us], `after ${second} s`);
+    await pass(1_000);
+  }
+  assert.equal(eu.balancer.operator.readings.isLeading, true);
+});
 
 test("a restored replica catches up and writes within seconds after a long outage", async () => {
   const { eu, pass, complete } = await startFleet();

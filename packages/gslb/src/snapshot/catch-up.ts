@@ -1,0 +1,39 @@
+import type { ObservedInformer } from "@meridian/controller";
+import { configMapType } from "@meridian/kube";
+import type { Runtime } from "@meridian/runtime";
+
+export interface CatchUpOptions {
+  readonly isApiServerBack: () => Promise<boolean>;
+  /** The informers that still hold the snapshot's objects. */
+  readonly outdated: () => readonly ObservedInformer[];
+  /** Informers that start during the startup are restored too. */
+  readonly isStarting: () => boolean;
+  readonly signal: AbortSignal;
+}
+
+const checkMs = 1_000;
+/** Longer than an informer's backoff and a list. A cache that takes longer may never be listed, as when RBAC forbids it. */
+const catchUpMs = 60_000;
+
+/**
+ * Resolves when a replica that started from its snapshot may become the leader. Before that, it would overwrite what was
+ * stored after the snapshot, such as a running failback delay.
+ */
+export async function catchUp(
+  { clock, log }: Pick<Runtime, "clock" | "log">,
+  { isApiServerBack, outdated, isStarting, signal }: CatchUpOptions,
+): Promise<void> {
+  while (!(await isApiServerBack())) await clock.sleep(checkMs, signal);
+  for (const informer of outdated()) informer.retryNow();
+
+  // The ConfigMaps hold state that cannot be computed again, so the wait for them has no limit.
+  while (isStarting() || outdated().some(({ type }) => type.kind === configMapType.kind))
+    await clock.sleep(checkMs, signal);
+  for (let waitedMs = 0; outdated().length > 0; waitedMs += checkMs) {
+    if (waitedMs >= catchUpMs)
+      return log.warn("timed out waiting for a list; this replica may lead with objects from the snapshot", {
+        resources: outdated().map(({ type }) => type.plural),
+      });
+    await clock.sleep(checkMs, signal);
+  }
+}
