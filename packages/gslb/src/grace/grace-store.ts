@@ -42,6 +42,8 @@ export class GraceStore {
   /** The resource version that was last adopted, by the name of the ConfigMap. */
   readonly #adopted = new Map<string, string | undefined>();
   /** The records that did not fit, and have been reported. */
+  /** The stored records of deleted Gslbs, by ConfigMap name and Gslb key. */
+  readonly #deletions = new Map<string, ReadonlyMap<string, GraceRecord>>();
   readonly #refused = new WeakSet<GraceRecord>();
   readonly #sizes = new WeakMap<GraceRecord, number>();
   #isLoaded = false;
@@ -65,6 +67,10 @@ export class GraceStore {
       const keys = this.#keys.getOrInsertComputed(name, () => new Set<string>());
       if (gslbs.records.has(key)) keys.add(key);
       else keys.delete(key);
+      // The ConfigMap may have been read while the Gslb was still in the cache, which made it too early to adopt.
+      const deletion = this.#deletions.get(name)?.get(key);
+      if (deletion !== undefined && gslbs.records.get(key)?.deletedAt !== undefined)
+        gslbs.adopt(deletion, false);
       this.#writer.enqueue(name);
     });
     watcher.on("change", () => this.#adopt());
@@ -91,11 +97,16 @@ export class GraceStore {
           configMap: name,
           problem: records,
         });
-      else for (const record of records) gslbs.adopt(record, !this.#isLoaded);
+      else {
+        const deleted = records.filter(({ deletedAt }) => deletedAt !== undefined);
+        this.#deletions.set(name, new Map(deleted.map((record) => [objectKey(record), record])));
+        for (const record of records) gslbs.adopt(record, !this.#isLoaded);
+      }
       this.#writer.enqueue(name);
     }
     for (const name of removed) {
       this.#adopted.delete(name);
+      this.#deletions.delete(name);
       this.#writer.enqueue(name);
     }
     this.#isLoaded = true;

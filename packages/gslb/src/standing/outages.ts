@@ -102,6 +102,15 @@ export function resumedOutage(outage: Outage, now: number): Outage {
   return { ...outage, since: outage.isLong ? Math.min(outage.since, now) : now, isolatedSince: undefined };
 }
 
+/** Gives a follower's outage the ID of the stored one, if both are the same outage. */
+export function alignedOutage(own: Outage, stored: Outage): Outage {
+  const { id } = stored;
+  if (own.end !== undefined || stored.end !== undefined)
+    return Math.abs(id - own.id) <= idTolerance ? { ...own, id } : own;
+  // A replica that started during the outage, without its record, has never seen the peer and would not report it.
+  return isSignificant(own) ? { ...own, id } : resumedOutage(stored, own.since);
+}
+
 function nextOutage(outages: Outages, peer: PeerObservation, seen: FleetObservation): Outage | undefined {
   const before = ownField(outages, peer.geoTag);
   const { now } = seen;

@@ -13,7 +13,7 @@ import type { PeerClocks } from "../reports/peer-clocks.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
 import type { HostStates } from "./host-states.ts";
 import {
-  idTolerance,
+  alignedOutage,
   nextOutages,
   resumedOutage,
   type FleetObservation,
@@ -93,7 +93,7 @@ export class StandingTracker extends EventEmitter<StandingTrackerEvents> {
     reports.on("change", (zone) => this.#update({ only: zone }));
     servedZones.on("change", update);
     failbackWatcher.on("change", () => this.#update({ isChanged: true }));
-    store.on("adopt", (kind) => kind === "cluster" && update());
+    store.on("adopt", (kind) => kind !== "host" && update());
   }
 
   /** `undefined` for a zone that is not served. */
@@ -271,12 +271,8 @@ export class StandingTracker extends EventEmitter<StandingTrackerEvents> {
     const stored = store.get("outages", zone);
     return Object.fromEntries(
       entries.map(([geoTag, outage]) => {
-        const { id = NaN, end } = ownField(stored, geoTag) ?? {};
-        const areBothOngoing = !Number.isNaN(id) && end === undefined && outage.end === undefined;
-        return [
-          geoTag,
-          areBothOngoing || Math.abs(id - outage.id) <= idTolerance ? { ...outage, id } : outage,
-        ];
+        const leaders = ownField(stored, geoTag);
+        return [geoTag, leaders === undefined ? outage : alignedOutage(outage, leaders)];
       }),
     );
   }

@@ -29,6 +29,7 @@ const servers = { eu: "10.0.0.1", us: "10.0.0.2" } as const;
 const apiServers = { eu: "10.0.1.1", us: "10.0.1.2" } as const;
 const targets = { eu: "192.0.2.1", us: "198.51.100.1" } as const;
 const file = "run/snapshot";
+const unavailable = { status: 503, headers: {}, body: new TextEncoder().encode("unavailable") };
 const ref = { namespace: "demo", name: "app" };
 
 type Tag = keyof typeof servers;
@@ -66,6 +67,14 @@ async function startCluster(simulation: Simulation, tag: Tag, annotations: Setti
     },
     restart(settings?: Settings): Promise<void> {
       node.crash("process");
+      return cluster.start(settings);
+    },
+    /** Restarts from this snapshot file, while the API server fails. */
+    restartFrom(snapshot: Uint8Array, settings?: Settings): Promise<void> {
+      cluster.intercept = async () => unavailable;
+      node.crash("process");
+      node.disk.write(file, snapshot);
+      node.restart();
       return cluster.start(settings);
     },
     answer: (): string =>
@@ -116,8 +125,6 @@ async function startFleet(annotations: Settings = {}) {
   const complete = <T>(work: Promise<T>) => simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
   return { simulation, eu, us, pass, cut, complete, logged };
 }
-
-const unavailable = { status: 503, headers: {}, body: new TextEncoder().encode("unavailable") };
 
 test("a replica that restarts without its API server answers, follows its peer, and catches up later", async () => {
   const { simulation, eu, us, pass, cut, logged } = await startFleet();
@@ -197,11 +204,7 @@ for (const election of ["true", "false"])
       await eu.setReady(isReady);
       await pass(5_000);
     }
-    eu.intercept = async () => unavailable;
-    eu.node.crash("process");
-    eu.node.disk.write(file, older);
-    eu.node.restart();
-    await eu.start({ MERIDIAN_LEADER_ELECTION: election });
+    await eu.restartFrom(older, { MERIDIAN_LEADER_ELECTION: election });
     await pass(60_000);
     assert.equal(eu.answer(), targets.eu);
 
@@ -213,6 +216,38 @@ for (const election of ["true", "false"])
     await pass(60_000);
     assert.equal(eu.balancer.operator.readings.isLeading, true);
     assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us]);
+  });
+
+test("an older snapshot does not erase a peer's outage, so its failback delay applies", async () => {
+  const { eu, us, pass } = await startFleet({ "meridian/failback-delay": "manual" });
+  const older = us.node.disk.read(file)!;
+  eu.node.crash("process");
+  await pass(6_000);
+  await us.restartFrom(older, { MERIDIAN_LEADER_ELECTION: "false" });
+  await pass(5_000);
+  us.intercept = async () => undefined;
+  await pass(5_000);
+  eu.node.restart();
+  await eu.start();
+  await pass(30_000);
+  assert.deepEqual([eu.answer(), us.answer()], [targets.us, targets.us]);
+});
+
+for (const listedLast of ["/gslbs", "=meridian/deletion-grace"])
+  test(`an older snapshot does not restart a grace period, if ${listedLast} is listed last`, async () => {
+    const { eu, us, pass, complete } = await startFleet({ "meridian/deletion-grace": "3m" });
+    const older = eu.node.disk.read(file)!;
+    for (const { client } of [eu, us]) await complete(client.delete(gslbType, ref));
+    await pass(90_000);
+    await eu.restartFrom(older);
+    await pass(5_000);
+    eu.intercept = async (target) => (target.includes(listedLast) ? unavailable : undefined);
+    await pass(5_000);
+    eu.intercept = async () => undefined;
+    await pass(70_000);
+    assert.deepEqual([eu.answer(), us.answer()], [targets.eu, targets.eu]);
+    await pass(20_000);
+    assert.deepEqual([eu.answer(), us.answer()], ["", ""]);
   });
 
 test("a failback delay that began during the outage survives the Lease of the crashed process", async () => {
