@@ -118,11 +118,12 @@ export class HostIndex {
       try {
         if (!hasDecisions && served && parseDecisions(served) !== "missing") this.#ignoredDecisions.add(key);
         const gslb = objects.gslb(key);
-        const awaitsCollection =
+        const awaitsGarbageCollection =
           gslb === undefined && served !== undefined && isGslbReference(controllerOf(served));
         // The operator drops a terminating Gslb with its DNSEndpoint, and leaves its status as it was.
         const isDropped = gslb?.metadata.deletionTimestamp !== undefined && endpoint === undefined;
-        const isUnserved = ignoredGslbs.has(key) || (skipsLeftovers && (awaitsCollection || isDropped));
+        const isUnserved =
+          ignoredGslbs.has(key) || (skipsLeftovers && (awaitsGarbageCollection || isDropped));
         const found = isUnserved ? noHosts : localHosts(gslb, served, hasDecisions);
         const names = staticNames(served);
         return [...this.#set(key, found), ...this.#setStatic(key, names)];

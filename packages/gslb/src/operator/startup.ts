@@ -12,6 +12,7 @@ import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { stopUnusedInformers } from "../reconcile/unused-informers.ts";
 import { renewLease } from "../replicas/renew-lease.ts";
+import { pollUntil } from "../tasks/poll-until.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
 import type { OperatorParts } from "./wiring/assemble.ts";
@@ -27,7 +28,6 @@ const forbiddenGraceMs = 2_000;
 const restoreAfterMs = 1_000;
 /** How long the first reconciles wait for the peers, per 100 Gslbs. It is less than a second reconcile would take. */
 const peerHeadStartMs = 15;
-const pollIntervalMs = 20;
 const pruneIntervalMs = 3_600_000;
 
 /**
@@ -416,15 +416,6 @@ async function waitForPeers(
       clock.sleep(timeoutMs, signal).catch(() => {}),
     ]),
   ]);
-}
-
-async function pollUntil(
-  { clock }: Pick<Runtime, "clock">,
-  { signal, timeoutMs = Infinity }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
-  isDone: () => boolean,
-): Promise<void> {
-  for (let waitedMs = 0; waitedMs < timeoutMs && !isDone(); waitedMs += pollIntervalMs)
-    await clock.sleep(pollIntervalMs, signal);
 }
 
 function configuredZonesExist(cache: OperatorParts["cache"], config: OperatorConfig): boolean {

@@ -1,6 +1,7 @@
 import type { ObservedInformer } from "@meridian/controller";
 import { configMapType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { pollUntil } from "../tasks/poll-until.ts";
 
 export interface CatchUpOptions {
   readonly isApiServerBack: () => Promise<boolean>;
@@ -26,14 +27,13 @@ export async function catchUp(
   while (!(await isApiServerBack())) await clock.sleep(checkMs, signal);
   for (const informer of outdated()) informer.retryNow();
 
+  const polling = { signal, intervalMs: checkMs };
   // The ConfigMaps hold state that cannot be computed again, so the wait for them has no limit.
-  while (isStarting() || outdated().some(({ type }) => type.kind === configMapType.kind))
-    await clock.sleep(checkMs, signal);
-  for (let waitedMs = 0; outdated().length > 0; waitedMs += checkMs) {
-    if (waitedMs >= catchUpMs)
-      return log.warn("timed out waiting for a list; this replica may lead with objects from the snapshot", {
-        resources: outdated().map(({ type }) => type.plural),
-      });
-    await clock.sleep(checkMs, signal);
-  }
+  const areConfigMapsListed = (): boolean => outdated().every(({ type }) => type.kind !== configMapType.kind);
+  await pollUntil({ clock }, polling, () => !isStarting() && areConfigMapsListed());
+  await pollUntil({ clock }, { ...polling, timeoutMs: catchUpMs }, () => outdated().length === 0);
+  if (outdated().length > 0)
+    log.warn("timed out waiting for a list; this replica may lead with objects from the snapshot", {
+      resources: outdated().map(({ type }) => type.plural),
+    });
 }

@@ -102,7 +102,7 @@ export function resumedOutage(outage: Outage, now: number): Outage {
   return { ...outage, since: outage.isLong ? Math.min(outage.since, now) : now, isolatedSince: undefined };
 }
 
-/** Gives a follower's outage the ID of the stored one, if both are the same outage. */
+/** If a follower's outage is the stored one, gives it that ID, or the whole record if it would otherwise go unreported. */
 export function alignedOutage(own: Outage, stored: Outage): Outage {
   const { id } = stored;
   if (own.end !== undefined || stored.end !== undefined)

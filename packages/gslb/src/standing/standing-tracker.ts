@@ -271,8 +271,8 @@ export class StandingTracker extends EventEmitter<StandingTrackerEvents> {
     const stored = store.get("outages", zone);
     return Object.fromEntries(
       entries.map(([geoTag, outage]) => {
-        const leaders = ownField(stored, geoTag);
-        return [geoTag, leaders === undefined ? outage : alignedOutage(outage, leaders)];
+        const storedOutage = ownField(stored, geoTag);
+        return [geoTag, storedOutage === undefined ? outage : alignedOutage(outage, storedOutage)];
       }),
     );
   }
