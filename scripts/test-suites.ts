@@ -27,8 +27,9 @@ export const startFirst: readonly string[] = [
   "e2e/controller-conformance-configurations.test.ts",
   "e2e/controller-conformance.test.ts",
   "e2e/package.test.ts",
-  "e2e/limits/operator.test.ts",
+  "e2e/limits/operator-shapes.test.ts",
   "e2e/manual.test.ts",
+  "e2e/agreement.test.ts",
   "e2e/zone-delegations.test.ts",
   "e2e/copy-soak.test.ts",
 ];
