@@ -126,6 +126,16 @@ test("a process without file access reports that", async () => {
   harness.stop();
 });
 
+test("a UTF-16 geo map, which kubectl stores as binary data, is read", async () => {
+  const bytes = Buffer.from("\ufeffnetworks:\r\n  10.0.0.0/8: eu\r\n", "utf16le");
+  const map = { ...configMap(1, ""), data: {}, binaryData: { "geo.yaml": bytes.toString("base64") } };
+  const harness = open({}, { server: new FakeServer(map) });
+  await harness.simulation.complete(harness.publisher.opened);
+  assert.deepEqual(harness.publisher.availability, { isEmpty: false });
+  assert.equal(harness.publisher.status.mapEntries, 1);
+  harness.stop();
+});
+
 test("a ConfigMap without the key is reported, and the last good map is kept", async () => {
   const harness = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
   await harness.simulation.complete(harness.publisher.opened);

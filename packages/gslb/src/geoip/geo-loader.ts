@@ -169,6 +169,9 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
       },
       read: async () => {
         const map = stored();
+        // `kubectl create configmap --from-file` puts a file that is not UTF-8 into `binaryData`.
+        const base64 = map?.binaryData?.[mapKey];
+        if (base64 !== undefined) return Buffer.from(base64, "base64");
         // The ConfigMap is optional, so a missing one is an empty map.
         const text = map === undefined ? "{}" : map.data?.[mapKey];
         if (text === undefined) throw new Error(`key ${mapKey} not found`);

@@ -126,6 +126,18 @@ test("drains of all hosts use a reserve, displace no other drain, and each clust
   ]);
 });
 
+test("fields that kubectl stored as binary data are read, also from the cache", () => {
+  const binaryData = {
+    hosts: Buffer.from("\ufeffa.x.com\r\nb.x.com\r\n", "utf16le").toString("base64"),
+    reason: Buffer.from("Büro", "latin1").toString("base64"),
+    attachment: "/w==",
+  };
+  const object = { ...stored("a", { cluster: "eu" }), binaryData };
+  const spec = { cluster: "eu", hosts: ["a.x.com", "b.x.com"], reason: "B\ufffdro" };
+  assert.deepEqual(parseDrain(object), { spec });
+  assert.deepEqual(parseDrain(trimRequest(object, drainLabel, [])), { spec });
+});
+
 test("a cached drain or failback request is small, and has the effect of the whole object", () => {
   const long = "x".repeat(1e6);
   const cases: Record<string, string>[] = [

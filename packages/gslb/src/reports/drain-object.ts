@@ -2,7 +2,15 @@ import { createHash } from "node:crypto";
 import { formatTime, parseTime, type ConfigMap } from "@meridian/kube";
 import { isGeoTag } from "../names/geo-tag.ts";
 import { omitUndefined } from "../resources/omit-undefined.ts";
-import { distinctHosts, hasRequestLabel, readFields, readHosts, shown } from "./request-fields.ts";
+import {
+  distinctHosts,
+  drainFields,
+  hasRequestLabel,
+  readFields,
+  readHosts,
+  shown,
+  type RequestData,
+} from "./request-fields.ts";
 
 /** The label of a ConfigMap in the operator's namespace that drains a cluster. */
 export const drainLabel = "meridian/drain";
@@ -28,8 +36,6 @@ export interface DrainSpec {
 export type ParsedDrain =
   | { readonly spec: DrainSpec; readonly problems?: undefined }
   | { readonly spec?: undefined; readonly problems: readonly string[] };
-
-const fields = ["cluster", "until", "hosts", "reason"];
 
 /** Builds a drain's ConfigMap. Its name depends only on the cluster and the hosts, so draining again replaces it. */
 export function drainConfigMap({ cluster, until, hosts, reason }: DrainSpec, namespace: string): ConfigMap {
@@ -101,8 +107,8 @@ export function isDrainConfigMap(object: ConfigMap): boolean {
 }
 
 /** Reads a drain's ConfigMap. An unknown field is an error, because a misspelled `hosts` or `until` would widen the drain. */
-export function parseDrain(object: Pick<ConfigMap, "data">): ParsedDrain {
-  const { values, problems: unknown } = readFields(object, fields);
+export function parseDrain(object: RequestData): ParsedDrain {
+  const { values, problems: unknown } = readFields(object, drainFields);
   const problems = [...unknown];
 
   const cluster = values.get("cluster") ?? "";

@@ -1,5 +1,5 @@
 import type { ConfigMap } from "@meridian/kube";
-import { parseBoolean } from "@meridian/runtime";
+import { decodeText, parseBoolean } from "@meridian/runtime";
 import { identity } from "../cache/cache-transforms.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { drainBytesMax, requestBytesMax } from "../protocol/cluster-report.ts";
@@ -14,6 +14,11 @@ const wording = {
   failback: { noun: "request", all: "fail back all hosts" },
 };
 
+export type RequestData = Pick<ConfigMap, "data" | "binaryData">;
+
+/** A failback request has some of these. */
+export const drainFields: readonly string[] = ["cluster", "until", "hosts", "reason"];
+
 const hostsMax = 100;
 const shownLengthMax = 80;
 /** More than any request has fields, so one with too many keys stays invalid. */
@@ -27,14 +32,25 @@ export function hasRequestLabel({ metadata }: ConfigMap, label: string): boolean
   return value !== undefined && parseBoolean(value) !== false && metadata.deletionTimestamp === undefined;
 }
 
-/** Reads `data` by lower-case key. An unknown field is an error, because a misspelled one would widen the request. */
+/**
+ * The entries of `data`, and the known fields in `binaryData`, where `kubectl create configmap --from-file` puts a file that
+ * is not UTF-8. Other binary entries are ignored, as in released versions.
+ */
+function entriesOf({ data = {}, binaryData = {} }: RequestData): readonly (readonly [string, string])[] {
+  const decoded = Object.entries(binaryData)
+    .filter(([key]) => drainFields.includes(key.toLowerCase()))
+    .map(([key, base64]) => [key, decodeText(Buffer.from(base64, "base64"), { lossy: true })] as const);
+  return [...Object.entries(data), ...decoded];
+}
+
+/** Reads the fields by lower-case key. An unknown field is an error, because a misspelled one would widen the request. */
 export function readFields(
-  { data = {} }: Pick<ConfigMap, "data">,
+  object: RequestData,
   fields: readonly string[],
 ): { readonly values: ReadonlyMap<string, string>; readonly problems: readonly string[] } {
   const values = new Map<string, string>();
   const problems: string[] = [];
-  for (const [key, value] of Object.entries(data)) {
+  for (const [key, value] of entriesOf(object)) {
     const field = key.toLowerCase();
     if (!fields.includes(field)) problems.push(`data.${key} is unknown; use only ${fields.join(", ")}`);
     else if (values.has(field)) problems.push(`data.${field} is set twice; remove data.${key}`);
@@ -70,13 +86,10 @@ function listItems(text: string): readonly string[] {
 }
 
 /** Keeps only what the operator reads. The result is accepted or refused as the whole object is. Never write it back. */
-export function trimRequest(
-  { apiVersion, kind, metadata, data = {} }: ConfigMap,
-  label: string,
-  annotationNames: readonly string[],
-): ConfigMap {
+export function trimRequest(object: ConfigMap, label: string, annotationNames: readonly string[]): ConfigMap {
+  const { apiVersion, kind, metadata } = object;
   const { labels = {}, annotations = {}, deletionTimestamp } = metadata;
-  const fields = Object.entries(data).slice(0, cachedKeysMax);
+  const fields = entriesOf(object).slice(0, cachedKeysMax);
   return {
     apiVersion,
     kind,
