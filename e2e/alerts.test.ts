@@ -5,7 +5,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { registerInformerMetrics, type SourceInformer } from "@meridian/controller";
-import { gslbType, registerGslbMetrics, type BalancerReadings } from "@meridian/gslb";
+import {
+  gslbType,
+  registerGslbMetrics,
+  registerSnapshotMetrics,
+  type BalancerReadings,
+} from "@meridian/gslb";
 import { planGslb, type GslbPlan, type GslbSnapshot } from "@meridian/gslb/decide";
 import { Registry } from "prom-client";
 import { output } from "../test/support/command.ts";
@@ -31,6 +36,7 @@ type Fault =
   | "a lost API server"
   | "a watch that is behind"
   | "an outdated replica"
+  | "a full snapshot volume"
   | "a nearly used budget"
   | "an object over the budget"
   | "an oversized peer"
@@ -59,6 +65,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a deleted CRD", "MeridianCrdMissing", [22, 59]],
   ["rejected writes", "MeridianWritesRejected", [26, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
+  ["a full snapshot volume", "MeridianSnapshotNotWritten", [26, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
   ["an object over the budget", "MeridianOverBudget", [26, 59]],
   ["an oversized peer", "MeridianPeerTooLarge", [26, 59]],
@@ -193,6 +200,10 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     runtime: "v20",
     arch: "x64",
     os: "linux",
+  });
+  registerSnapshotMetrics(registry, {
+    snapshotAgeSeconds: () => undefined,
+    isSnapshotWriteFailing: () => present === "a full snapshot volume",
   });
   const informerStatus = { ...idleInformerStatus };
   registerInformerMetrics(registry, [{ type: gslbType, status: informerStatus } as SourceInformer]);

@@ -156,6 +156,14 @@ groups:
           summary: A Meridian replica drops all DNS queries
           description: It has no data, or older data than another replica. /readyz says which. Restore its access to the API server, or take its node out of the load balancer.
           runbook_url: "docs/runbook.md#meridianreplicamuted"
+      - alert: MeridianSnapshotNotWritten
+        expr: meridian_snapshot_write_failing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A Meridian replica cannot write its snapshot
+          description: If it restarts during an API server outage, it cannot answer queries. The operator's log has the cause and the remedy.
+          runbook_url: "docs/runbook.md#meridiansnapshotnotwritten"
       - alert: MeridianBudgetNearlyUsed
         expr: meridian_budget_used_bytes / meridian_budget_limit_bytes > 0.8
         for: 5m

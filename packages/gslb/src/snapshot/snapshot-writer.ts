@@ -114,10 +114,7 @@ export class SnapshotWriter {
     try {
       const caches: Record<string, readonly Page[]> = {};
       for (const [{ id }, { pages }] of this.#packed) {
-        if (pages === undefined)
-          throw new Error(
-            `the compressed objects exceed ${bytesMax} bytes; raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB`,
-          );
+        if (pages === undefined) throw new Error(`the compressed objects exceed ${bytesMax} bytes`);
         caches[id] = pages;
       }
       await disk.replace(path.slice(1), encodeSnapshot({ owner, confirmedAt, caches }), { mode });
@@ -125,10 +122,14 @@ export class SnapshotWriter {
       this.#isFailing = false;
       this.#writtenAt = confirmedAt;
     } catch (error) {
+      const isOverBudget = this.#packed.values().some(({ pages }) => pages === undefined);
       if (!this.#isFailing)
         log.warn("failed to write the snapshot, so a restart would have to wait for the API server", {
           path,
           error,
+          remedy: isOverBudget
+            ? "raise the memory limit or MERIDIAN_BUDGET_CACHE_MIB"
+            : "make the volume of MERIDIAN_SNAPSHOT_FILE writable, and free space on it",
         });
       this.#isFailing = true;
       this.#writtenAt = undefined;

@@ -390,7 +390,9 @@ test("a failing disk is logged once, affects no answer, and is written to again 
   await eu.setReady(false);
   await pass(20_000);
   assert.equal(eu.answer(), targets.us);
-  assert.equal(logged.filter(({ message }) => message.startsWith("failed to write the snapshot")).length, 1);
+  const warnings = logged.filter(({ message }) => message.startsWith("failed to write the snapshot"));
+  assert.equal(warnings.length, 1);
+  assert.match(JSON.stringify(warnings), /make the volume of MERIDIAN_SNAPSHOT_FILE writable/);
   assert.match(await eu.page("/metrics"), /^meridian_snapshot_write_failing 1$/m);
   eu.node.disk.fail(undefined);
   await pass(2_000);
