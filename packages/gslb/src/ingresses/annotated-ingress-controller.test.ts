@@ -23,8 +23,9 @@ test("a rejected Gslb is retried without any change to the Ingress", async () =>
   let tries = 0;
   const annotated = new AnnotatedIngressController(fixture.runtime, {
     client: {
-      get: async () => {
-        throw notFound(gslbType, "app");
+      get: async <T extends KubeObject>(type: unknown): Promise<T> => {
+        if (type === gslbType) throw notFound(gslbType, "app");
+        return fixture.cache.ingresses.lister.get("demo/app") as unknown as T;
       },
       apply: async <T extends KubeObject>(_type: unknown, object: KubeObject): Promise<T> => {
         tries += 1;

@@ -11,6 +11,7 @@ import { WorkSlices } from "@meridian/dns";
 import {
   controllerOf,
   deepEqual,
+  ingressType,
   objectKey,
   parseObjectKey,
   type Ingress,
@@ -41,6 +42,8 @@ export interface AnnotatedIngressOptions {
 
 /** The server-side apply manager of the Gslb fields that come from annotations. */
 const fieldManager = "meridian-annotated-ingress";
+/** Usually the watch event comes first. There is none if the annotations were changed back before a relist. */
+const afterOutdated = { requeueAfterMs: 30_000 };
 
 /**
  * Creates a Gslb for each Ingress with the annotation `k8gb.io/strategy`, as k8gb does, and deletes it when the
@@ -97,8 +100,7 @@ export class AnnotatedIngressController {
     const parsed = annotatedIngress(ingress, cache.canonicalGslbs.lister.get(key));
     switch (parsed.result) {
       case "nothing":
-        await this.#removeGslb(ingress, cache.canonicalGslbs.lister.get(key), signal);
-        return undefined;
+        return this.#removeGslb(ingress, cache.canonicalGslbs.lister.get(key), signal);
       case "ignored":
         events.record(ingress, { type: "Warning", reason: "AnnotationIgnored", message: parsed.problem });
         return undefined;
@@ -132,6 +134,7 @@ export class AnnotatedIngressController {
     const obsolete =
       current === undefined ? [] : await this.#applied(ingress, extraFields(current, desired), signal);
     if (current !== undefined && matchesDesired(current, desired) && obsolete.length === 0) return undefined;
+    if (await this.#isOutdated(ingress, signal)) return afterOutdated;
     try {
       if (current !== undefined && controllerOf(current) === undefined)
         await this.#patch(current, { metadata: { annotations: { [adoptedAnnotation]: "true" } } }, signal);
@@ -152,11 +155,12 @@ export class AnnotatedIngressController {
   }
 
   /** Deletes the generated Gslb after the annotation is removed. A Gslb that k8gb or a user created is kept. */
-  async #removeGslb(ingress: Ingress, gslb: Gslb | undefined, signal: AbortSignal): Promise<void> {
-    if (gslb === undefined || controllerOf(gslb)?.uid !== ingress.metadata.uid) return;
+  async #removeGslb(ingress: Ingress, gslb: Gslb | undefined, signal: AbortSignal): Promise<ReconcileResult> {
+    if (gslb === undefined || controllerOf(gslb)?.uid !== ingress.metadata.uid) return undefined;
     const stored = await this.#fetchGslb(ingress, signal);
-    if (stored === undefined || stored.metadata.uid !== gslb.metadata.uid) return;
-    if (appliedFields(stored) === undefined) return;
+    if (stored === undefined || stored.metadata.uid !== gslb.metadata.uid) return undefined;
+    if (appliedFields(stored) === undefined) return undefined;
+    if (await this.#isOutdated(ingress, signal)) return afterOutdated;
     const { uid = "", resourceVersion = "" } = stored.metadata;
     if (stored.metadata.annotations?.[adoptedAnnotation] !== undefined) {
       // A user may have written it, so it is released and not deleted.
@@ -164,10 +168,23 @@ export class AnnotatedIngressController {
         (owner) => owner.uid !== ingress.metadata.uid,
       );
       const annotations = { [adoptedAnnotation]: null };
-      return this.#patch(stored, { metadata: { resourceVersion, ownerReferences, annotations } }, signal);
+      await this.#patch(stored, { metadata: { resourceVersion, ownerReferences, annotations } }, signal);
+      return undefined;
     }
     const ref = parseObjectKey(objectKey(stored.metadata));
     await this.#options.client.delete(gslbType, ref, { preconditions: { uid, resourceVersion }, signal });
+    return undefined;
+  }
+
+  /** Every replica runs this controller. One whose Ingress cache is behind must not undo what another has written. */
+  async #isOutdated(cached: Ingress, signal: AbortSignal): Promise<boolean> {
+    const ref = parseObjectKey(objectKey(cached.metadata));
+    const stored = await absentIfNotFound(this.#options.client.get<Ingress>(ingressType, ref, { signal }));
+    if (stored === undefined) return true;
+    // The cache may have trimmed the annotations, so the version is compared too.
+    return (
+      stored.metadata.resourceVersion !== cached.metadata.resourceVersion && !sameAnnotations(cached, stored)
+    );
   }
 
   /** Those of the fields that this controller has applied. The others are the user's. */
