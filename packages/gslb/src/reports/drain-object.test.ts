@@ -136,6 +136,9 @@ test("fields that kubectl stored as binary data are read, also from the cache", 
   const spec = { cluster: "eu", hosts: ["a.x.com", "b.x.com"], reason: "B\ufffdro" };
   assert.deepEqual(parseDrain(object), { spec });
   assert.deepEqual(parseDrain(trimRequest(object, drainLabel, [])), { spec });
+  assert.deepEqual(parseDrain({ ...object, binaryData: { "hosts.txt": binaryData.hosts } }).problems, [
+    "data.hosts.txt is unknown; use only cluster, until, hosts, reason",
+  ]);
 });
 
 test("a cached drain or failback request is small, and has the effect of the whole object", () => {

@@ -16,7 +16,7 @@ const wording = {
 
 export type RequestData = Pick<ConfigMap, "data" | "binaryData">;
 
-/** A failback request has some of these. */
+/** The fields of a drain. A failback request has only `hosts` and `reason`. */
 export const drainFields: readonly string[] = ["cluster", "until", "hosts", "reason"];
 
 const hostsMax = 100;
@@ -33,12 +33,12 @@ export function hasRequestLabel({ metadata }: ConfigMap, label: string): boolean
 }
 
 /**
- * The entries of `data`, and the known fields in `binaryData`, where `kubectl create configmap --from-file` puts a file that
- * is not UTF-8. Other binary entries are ignored, as in released versions.
+ * The entries of `data`, and of `binaryData`, where `kubectl create configmap --from-file` puts a file that is not UTF-8.
+ * As in released versions, a binary entry is ignored, unless it is named like a field, as `hosts` and `hosts.txt` are.
  */
 function entriesOf({ data = {}, binaryData = {} }: RequestData): readonly (readonly [string, string])[] {
   const decoded = Object.entries(binaryData)
-    .filter(([key]) => drainFields.includes(key.toLowerCase()))
+    .filter(([key]) => drainFields.some((field) => key.toLowerCase().startsWith(field)))
     .map(([key, base64]) => [key, decodeText(Buffer.from(base64, "base64"), { lossy: true })] as const);
   return [...Object.entries(data), ...decoded];
 }
