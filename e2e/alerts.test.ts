@@ -36,6 +36,7 @@ type Fault =
   | "a lost API server"
   | "a watch that is behind"
   | "an outdated replica"
+  | "a replica that cannot catch up"
   | "a full snapshot volume"
   | "a nearly used budget"
   | "an object over the budget"
@@ -65,6 +66,7 @@ const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly 
   ["a deleted CRD", "MeridianCrdMissing", [22, 59]],
   ["rejected writes", "MeridianWritesRejected", [26, 59]],
   ["an outdated replica", "MeridianReplicaMuted", [22, 59]],
+  ["a replica that cannot catch up", "MeridianSnapshotStillInUse", [26, 59]],
   ["a full snapshot volume", "MeridianSnapshotNotWritten", [26, 59]],
   ["a nearly used budget", "MeridianBudgetNearlyUsed", [26, 59]],
   ["an object over the budget", "MeridianOverBudget", [26, 59]],
@@ -202,7 +204,8 @@ async function scrapesOf(fault: Fault): Promise<readonly string[]> {
     os: "linux",
   });
   registerSnapshotMetrics(registry, {
-    snapshotAgeSeconds: () => undefined,
+    snapshotAgeSeconds: () =>
+      present === "a replica that cannot catch up" || present === "a lost API server" ? 60 : undefined,
     isSnapshotWriteFailing: () => present === "a full snapshot volume",
   });
   const informerStatus = { ...idleInformerStatus };

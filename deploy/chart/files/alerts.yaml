@@ -156,6 +156,14 @@ groups:
           summary: A Meridian replica drops all DNS queries
           description: It has no data, or older data than another replica. /readyz says which. Restore its access to the API server, or take its node out of the load balancer.
           runbook_url: "docs/runbook.md#meridianreplicamuted"
+      - alert: MeridianSnapshotStillInUse
+        expr: meridian_snapshot_in_use == 1 unless meridian_operator_api_server_lost == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A Meridian replica still answers from its snapshot, although the API server is back
+          description: It cannot list some resources, so its answers may be outdated. The operator's log names them.
+          runbook_url: "docs/runbook.md#meridiansnapshotstillinuse"
       - alert: MeridianSnapshotNotWritten
         expr: meridian_snapshot_write_failing == 1
         for: 5m

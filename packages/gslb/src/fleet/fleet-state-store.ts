@@ -106,6 +106,11 @@ export class FleetStateStore {
     else this.#options.reports.restore(state.reports);
   }
 
+  reloadFrom(objects: readonly ConfigMap[]): void {
+    this.loadFrom(objects);
+    this.#options.reports.restoreAgain([...this.#options.fleet.zones.keys()]);
+  }
+
   /** Whether the last write failed. */
   get isFailing(): boolean {
     return this.#writer.isFailing;

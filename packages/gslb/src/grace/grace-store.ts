@@ -41,9 +41,9 @@ export class GraceStore {
   readonly #keys = new Map<string, Set<string>>();
   /** The resource version that was last adopted, by the name of the ConfigMap. */
   readonly #adopted = new Map<string, string | undefined>();
-  /** The records that did not fit, and have been reported. */
   /** The stored records of deleted Gslbs, by ConfigMap name and Gslb key. */
   readonly #deletions = new Map<string, ReadonlyMap<string, GraceRecord>>();
+  /** The records that did not fit, and have been reported. */
   readonly #refused = new WeakSet<GraceRecord>();
   readonly #sizes = new WeakMap<GraceRecord, number>();
   #isLoaded = false;
@@ -74,6 +74,7 @@ export class GraceStore {
       this.#writer.enqueue(name);
     });
     watcher.on("change", () => this.#adopt());
+    leadership.on("resumed", () => this.#reload());
     leadership.on("elected", () => {
       for (const name of [...this.#keys.keys(), ...this.#adopted.keys()]) this.#writer.enqueue(name);
     });
@@ -82,6 +83,20 @@ export class GraceStore {
   /** Writes until the signal aborts. */
   run(signal: AbortSignal): Promise<void> {
     return this.#writer.run(signal);
+  }
+
+  /** Applies the stored records as at a startup. A deleted Gslb that only the snapshot had a record for is past its period. */
+  #reload(): void {
+    const { gslbs, watcher } = this.#options;
+    for (const [name, keys] of this.#keys) {
+      const current = watcher.get(name);
+      const records = current === undefined ? [] : parseGraceRecords(current);
+      if (typeof records === "string") continue;
+      for (const key of keys.difference(new Set(records.map(objectKey)))) gslbs.dropDeleted(key);
+    }
+    this.#adopted.clear();
+    this.#isLoaded = false;
+    this.#adopt();
   }
 
   #adopt(): void {

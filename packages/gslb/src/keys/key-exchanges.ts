@@ -14,6 +14,8 @@ export interface KeyExchangesOptions {
   readonly edgeServers: () => readonly Endpoint[];
   readonly deadlineMs: number;
   readonly periodMs: number;
+  /** Whether the key state may be older than the stored one, which a round would overwrite. */
+  readonly isSuspended?: () => boolean;
 }
 
 /** The maximum TTL assumed for a zone's records and for its DS records. A rollover waits for both. */
@@ -60,6 +62,7 @@ export class KeyExchanges {
    * resolvers would cache a DNSKEY set without a peer's keys, and treat that peer's answers as bogus for its TTL.
    */
   async round(signal: AbortSignal): Promise<void> {
+    if (this.#options.isSuspended?.() === true) return;
     await Promise.all(
       [...this.#options.signed.signed].map(([zone, zoneKeys]) => this.#exchange(zone, zoneKeys, signal)),
     );

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import { absentIfNotFound, createOrUpdate, type KubeClient } from "@meridian/controller";
 import { dnskeyOf, type ForeignKey, type KeyTimes, type SigningKey, type SigningKeys } from "@meridian/dns";
 import { secretType, type Secret } from "@meridian/kube";
@@ -21,7 +22,7 @@ const secretName = "meridian-known-keys";
  * Persists the DNSSEC key state in one Secret. A cluster that starts while a peer is unreachable then still publishes
  * that peer's keys (RFC 8901 model 2), and a restart does not undo a rollover.
  */
-export class KnownKeysStore {
+export class KnownKeysStore extends EventEmitter<{ reload: [] }> {
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
   readonly #namespace: string;
   readonly #log: Pick<Logger, "error">;
@@ -31,6 +32,7 @@ export class KnownKeysStore {
     log: Pick<Logger, "error">,
     options: { readonly client: Pick<KubeClient, "get" | "create" | "update">; readonly namespace: string },
   ) {
+    super();
     this.#log = log;
     this.#client = options.client;
     this.#namespace = options.namespace;
@@ -53,6 +55,11 @@ export class KnownKeysStore {
       if (stored === undefined) this.#log.error("ignoring invalid persisted DNSSEC key state", { zone });
       else this.#zones.set(zone, stored);
     }
+  }
+
+  reloadFrom(secrets: readonly Secret[]): void {
+    this.loadFrom(secrets);
+    this.emit("reload");
   }
 
   /** Combines this cluster's keys with the stored state. Times from a Secret take precedence over stored ones. */

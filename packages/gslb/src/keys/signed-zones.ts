@@ -44,6 +44,11 @@ export class SignedZones {
 
   setKeys(keys: ReadonlyMap<string, readonly SigningKey[]>): void {
     this.#keys = keys;
+    this.reconcileAll();
+  }
+
+  /** Call it when the state in `keyStore` has been replaced. */
+  reconcileAll(): void {
     for (const origin of [...this.#zones.keys()]) this.#reconcile(origin);
   }
 

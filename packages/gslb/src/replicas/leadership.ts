@@ -24,6 +24,8 @@ const unsavedAnnotation = "meridian/unsaved";
 interface LeadershipEvents {
   /** This replica has become the leader, and must finish what the previous one left unwritten. */
   elected: [];
+  /** The suspension has ended. Listeners must reload what they took from the snapshot, before this replica can lead. */
+  resumed: [];
 }
 
 /**
@@ -77,6 +79,7 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     this.#suspension = end;
     await end;
     this.#suspension = undefined;
+    this.emit("resumed");
     if (this.#elector === undefined) this.emit("elected");
   }
 

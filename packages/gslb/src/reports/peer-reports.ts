@@ -31,7 +31,7 @@ export interface PeerReportsOptions {
 
 interface ReportState {
   /** The report from before a restart, which is used until the peer has responded. */
-  readonly persisted: ClusterReport | undefined;
+  persisted: ClusterReport | undefined;
   report: PeerReport | undefined;
   /** Replaces the drains of a lost peer. Its times are on this cluster's clock, like those in `persisted`. */
   adopted?: DrainCopy | undefined;
@@ -74,6 +74,16 @@ export class PeerReports extends EventEmitter<{ change: [zone: string] }> {
   /** Sets the reports from before a restart. Call it before any zone is added. */
   restore(reports: FleetReports): void {
     this.#persisted = reports;
+  }
+
+  /** Applies a later `restore` to the peers that these zones already have. */
+  restoreAgain(zones: Iterable<string>): void {
+    for (const zone of zones) {
+      for (const session of this.#options.peers.sessions(zone))
+        this.#stateOf(session).persisted = this.#persisted.get(zone)?.get(session.geoTag);
+      this.emit("change", zone);
+    }
+    this.finishRestore();
   }
 
   /** Ends the startup. A peer that joins or rejoins from now on starts without a report, because the persisted one may be stale. */

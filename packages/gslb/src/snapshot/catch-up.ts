@@ -28,10 +28,18 @@ export async function catchUp(
   for (const informer of outdated()) informer.retryNow();
 
   const polling = { signal, intervalMs: checkMs };
-  // The ConfigMaps hold state that cannot be computed again, so the wait for them has no limit.
-  const areConfigMapsListed = (): boolean => outdated().every(({ type }) => type.kind !== configMapType.kind);
-  await pollUntil({ clock }, polling, () => !isStarting() && areConfigMapsListed());
+  await pollUntil({ clock }, polling, () => !isStarting());
   await pollUntil({ clock }, { ...polling, timeoutMs: catchUpMs }, () => outdated().length === 0);
+
+  // The ConfigMaps hold state that cannot be computed again, so the wait for them has no limit.
+  const unlisted = (): ObservedInformer | undefined =>
+    outdated().find(({ type }) => type.kind === configMapType.kind);
+  if (unlisted() !== undefined)
+    log.warn("this replica started from the snapshot, and cannot lead until it has listed its ConfigMaps", {
+      problem: unlisted()?.status.lastFailure?.message,
+      remedy: "allow the operator to list and watch ConfigMaps in its namespace",
+    });
+  await pollUntil({ clock }, polling, () => unlisted() === undefined);
   if (outdated().length > 0)
     log.warn("timed out waiting for a list; this replica may lead with objects from the snapshot", {
       resources: outdated().map(({ type }) => type.plural),

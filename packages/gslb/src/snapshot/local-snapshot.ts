@@ -9,6 +9,7 @@ import { messageOf, type Runtime } from "@meridian/runtime";
 import { mebibytesText } from "../config/budget-config.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { SnapshotConfig } from "../config/snapshot-config.ts";
+import { pollUntil } from "../tasks/poll-until.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { findOutage, type OutageProbe } from "./api-outage.ts";
 import { catchUp } from "./catch-up.ts";
@@ -21,6 +22,11 @@ interface Options {
   readonly client: KubeClient;
   readonly config: OperatorConfig;
   readonly version?: string | undefined;
+}
+
+interface Leadership {
+  suspendUntil(end: Promise<void>): Promise<void>;
+  once(event: "resumed", listener: () => void): unknown;
 }
 
 type Step = (signal: AbortSignal) => Promise<void>;
@@ -48,6 +54,8 @@ export class LocalSnapshot implements InformerObserver {
   readonly #informers = new Set<ObservedInformer>();
   readonly #restored = new Set<ObservedInformer>();
   readonly #inUse = Promise.withResolvers<void>();
+  /** One function for each `StoredState` that was loaded from the snapshot. */
+  readonly #reloads: (() => void)[] = [];
   /** The objects for informers that start later in the startup. */
   #caches: Snapshot["caches"] = {};
   #confirmedAt = 0;
@@ -88,13 +96,11 @@ export class LocalSnapshot implements InformerObserver {
   }
 
   /** Checks the API server, and keeps checking until `startSaving`. Call it before any informer runs. */
-  async open(
-    leadership: { suspendUntil(end: Promise<void>): Promise<void> },
-    omissions?: Omissions,
-  ): Promise<void> {
+  async open(leadership: Leadership, omissions?: Omissions): Promise<void> {
     this.#omissions = omissions;
     const { snapshot: settings } = this.#options.config;
     if (settings === undefined) return;
+    leadership.once("resumed", () => this.#reloads.forEach((reload) => reload()));
     const { clock } = this.#runtime;
     const { signal } = this.#startup;
     let outage = await this.#findOutage({ signal, timeoutMs: firstProbeTimeoutMs });
@@ -145,7 +151,9 @@ export class LocalSnapshot implements InformerObserver {
   async load<T extends KubeObject>(state: StoredState<T>, read: Step): Promise<void> {
     const informer = this.#watch(state);
     if (informer === undefined) return read(this.#tasks.signal);
-    if (await this.unlessRestored(read, () => informer.hasSynced)) state.loadFrom(informer.lister.list());
+    if (!(await this.unlessRestored(read, () => informer.hasSynced))) return;
+    state.loadFrom(informer.lister.list());
+    this.#reloads.push(() => state.reloadFrom?.(informer.lister.list()));
   }
 
   #watch<T extends KubeObject>({ selection }: StoredState<T>): Informer<T> | undefined {
@@ -213,8 +221,8 @@ export class LocalSnapshot implements InformerObserver {
     const confirmedAt = new Date(snapshot.confirmedAt).toISOString();
     log.warn("the API server is unavailable; starting from the snapshot", { path, confirmedAt, error });
     this.#tasks.start("report the end of the snapshot's use", async (signal) => {
-      while (!this.#startup.signal.aborted || this.ageSeconds !== undefined)
-        await clock.sleep(checkMs, signal);
+      const isCaughtUp = (): boolean => this.#startup.signal.aborted && this.ageSeconds === undefined;
+      await pollUntil({ clock }, { signal, intervalMs: checkMs }, isCaughtUp);
       log.info("caught up with the API server; the snapshot is no longer in use");
     });
     return true;

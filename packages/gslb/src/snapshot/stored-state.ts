@@ -7,4 +7,6 @@ export interface StoredState<T extends KubeObject> {
   readonly selection: Omit<InformerOptions<T>, "client">;
   /** Loads the state from those objects instead of the API server. */
   loadFrom(objects: readonly T[]): void;
+  /** Replaces the state from the snapshot with the one that the API server has listed since. */
+  reloadFrom?(objects: readonly T[]): void;
 }

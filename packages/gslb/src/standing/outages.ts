@@ -102,7 +102,7 @@ export function resumedOutage(outage: Outage, now: number): Outage {
   return { ...outage, since: outage.isLong ? Math.min(outage.since, now) : now, isolatedSince: undefined };
 }
 
-/** If a follower's outage is the stored one, gives it that ID, or the whole record if it would otherwise go unreported. */
+/** Gives a follower's outage the stored ID. Adopts the stored record if its own would not be reported. */
 export function alignedOutage(own: Outage, stored: Outage): Outage {
   const { id } = stored;
   if (own.end !== undefined || stored.end !== undefined)

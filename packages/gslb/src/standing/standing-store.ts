@@ -165,10 +165,11 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
 
   /**
    * Writes an entry even if this replica is not the leader. It is only for when there is none: after a crash, the dead
-   * leader's Lease has to expire first, and the last replica to shut down has already released its own.
+   * leader's Lease has to expire first, and the last replica to shut down has already released its own. It has no
+   * effect while leadership is suspended, because the entries may be older than the stored ones.
    */
   saveWithoutLeader(kind: Kind, name: string): void {
-    this.#shard(shardName(`${kind}/${name}`)).isForced = true;
+    if (!this.#options.leadership.isSuspended) this.#shard(shardName(`${kind}/${name}`)).isForced = true;
   }
 
   /** Adopts the leader's changes that are due, and undoes this replica's own if the leader has not made them in time. Call it periodically. */
@@ -288,7 +289,7 @@ export class StandingStore extends EventEmitter<{ adopt: [kind: Kind, name: stri
   async #write(name: string, signal: AbortSignal): Promise<void> {
     const { leadership } = this.#options;
     const shard = this.#shard(name);
-    if (!leadership.isLeading && (shard.isForced !== true || leadership.isSuspended)) {
+    if (!leadership.isLeading && shard.isForced !== true) {
       leadership.unsaved.delete(name);
       return shard.isRolledBack === true ? this.#writeBack(name, shard, signal) : undefined;
     }

@@ -319,7 +319,7 @@ function forwardSigning(threads: UdpWorkers): (zone: string, signing: ZoneSignin
 function snapshotWarnings(ageSeconds: number | undefined): readonly string[] {
   return ageSeconds === undefined
     ? []
-    : [`answering from a ${ageSeconds} s old snapshot until the API server is back`];
+    : [`answering from a ${ageSeconds} s old snapshot until it has caught up with the API server`];
 }
 
 function startUpProgress({ copies }: Operator): string {

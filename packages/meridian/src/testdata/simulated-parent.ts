@@ -30,7 +30,7 @@ export const nsSet = (of: Zone): string =>
 
 /** Serves a parent zone that accepts dynamic updates. @param addresses the glue of each delegated cluster */
 export async function serveParent(
-  fleet: SimulatedFleet,
+  fleet: Pick<SimulatedFleet, "simulation" | "complete">,
   addresses: readonly (readonly [string, string])[],
 ): Promise<Zone> {
   const { runtime } = fleet.simulation.node({ name: "parent", addresses: [parentAddress] });

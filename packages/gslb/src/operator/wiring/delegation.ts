@@ -49,6 +49,7 @@ interface Inputs extends Pick<
   | "addresses"
   | "fleet"
   | "zoneBudget"
+  | "leadership"
 > {
   readonly tasks: TaskScope;
   /** Ends when shutdown begins. */
@@ -111,7 +112,8 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
         }),
       ),
     ),
-    isAnswering: () => isAnswering && !provisioning.signal.aborted,
+    // The parent zone can be written without the API server, but a snapshot may have outdated addresses and drains.
+    isAnswering: () => isAnswering && !provisioning.signal.aborted && !inputs.leadership.isSuspended,
     announce: (zone, servers) => announce({ ...options, tasks }, zone, servers),
   });
   const unknownPeers = new UnknownPeers(runtime.clock, {
@@ -134,6 +136,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
 
   servedZones.on("change", () => configMap.touch());
   peers.on("unknownPeer", (zone, nameServer) => unknownPeers.handle(zone, nameServer));
+  inputs.leadership.on("resumed", () => zones.enqueueAll());
   peers.on("transferChange", () => zones.enqueueAll());
   watchReachability(inputs, zones);
   watchNameServerDrains(inputs, zones);

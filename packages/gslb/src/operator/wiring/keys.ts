@@ -16,7 +16,13 @@ export interface Signing {
 export function assembleSigning(
   runtime: Runtime,
   options: Pick<OperatorOptions, "client" | "config" | "dnsClient" | "signing">,
-  { keys, peers, members, edgeServers }: Pick<Sources, "keys" | "peers" | "members" | "edgeServers">,
+  {
+    keys,
+    peers,
+    members,
+    edgeServers,
+    leadership,
+  }: Pick<Sources, "keys" | "peers" | "members" | "edgeServers" | "leadership">,
 ): Signing {
   const { client, config, dnsClient, signing } = options;
   const knownKeys = new KnownKeysStore(runtime.log, { client, namespace: config.podNamespace });
@@ -29,6 +35,7 @@ export function assembleSigning(
     keyStore: knownKeys,
     deadlineMs: config.peerDeadlineMs,
     periodMs: pollingIntervalMs(config),
+    isSuspended: () => leadership.isSuspended,
     edgeServers: () => edgeServers.endpoints,
     peers: (zone) => {
       const servers = new Map(peers.sessions(zone).map((session) => [session.geoTag, session.servers]));
@@ -39,5 +46,6 @@ export function assembleSigning(
     signedZones.setKeys(found.signing);
     keyExchanges.setKeys(found.tsig);
   });
+  knownKeys.on("reload", () => signedZones.reconcileAll());
   return { knownKeys, signedZones, keyExchanges };
 }
