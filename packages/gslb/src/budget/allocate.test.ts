@@ -70,6 +70,12 @@ test("served hosts far above the budget are dropped in the namespace that holds 
   ]);
 });
 
+test("health checks stop before hosts are dropped, but only if that is enough", () => {
+  const checked = { ...gslb("a/x", 110, 110), uncheckedBytes: 100 };
+  assert.deepEqual(refused(checked, gslb("a/y", 20, 20)), ["a/x objectBytes 100"]);
+  assert.deepEqual(refused(checked, gslb("a/y", 21, 21)), ["a/y namespaceBytes 0"]);
+});
+
 test("new Services take a namespace at most 20% past its limit, oldest Gslb first", () => {
   const growing = (key: string, bytes: number) => ({ ...gslb(key, bytes, bytes), previousBytes: 30 });
   assert.deepEqual(refused(growing("a/x", 50), growing("a/y", 46), endpoint("b/x", 4)), []);

@@ -25,6 +25,8 @@ export interface Demand {
    * health checks, or 0 if that is still too much.
    */
   readonly deflatedBytes?: number;
+  /** Set instead of `deflatedBytes` if health checks add less than that. It is the served hosts' size without them. */
+  readonly uncheckedBytes?: number;
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;
 }
@@ -133,12 +135,12 @@ function refusalFor(
  */
 function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): ReadonlyMap<Demand, number> {
   const reduced = refusedServices(demands, heldCeiling * limits.namespaceBytes);
+  const bytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   let excessBytes = -heldCeiling * limits.totalBytes;
-  for (const demand of demands) excessBytes += reduced.get(demand) ?? demand.heldBytes;
+  for (const demand of demands) excessBytes += bytesOf(demand);
   const reduceTo = (keptBytesOf: (demand: Demand) => number | undefined): void => {
     if (excessBytes <= 0) return;
-    const savingOf = (demand: Demand): number =>
-      (reduced.get(demand) ?? demand.heldBytes) - keptBytesOf(demand)!;
+    const savingOf = (demand: Demand): number => bytesOf(demand) - keptBytesOf(demand)!;
     const candidates = demands.filter((demand) => keptBytesOf(demand) !== undefined);
     for (const demand of inEvictionOrder(candidates, savingOf)) {
       if (excessBytes <= 0) break;
@@ -148,6 +150,11 @@ function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): Reado
   };
   reduceTo(({ previousBytes }) => previousBytes);
   reduceTo(({ deflatedBytes }) => deflatedBytes);
+  // If hosts must go anyway, stopping these checks first would leave every remaining host without them.
+  let checksBytes = 0;
+  for (const demand of demands)
+    if (demand.uncheckedBytes !== undefined) checksBytes += bytesOf(demand) - demand.uncheckedBytes;
+  if (checksBytes >= excessBytes) reduceTo(({ uncheckedBytes }) => uncheckedBytes);
   reduceTo(() => 0);
   return reduced;
 }

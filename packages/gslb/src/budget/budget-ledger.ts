@@ -279,6 +279,12 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       this.#changed.set(id, object);
     if (limit !== old?.limit)
       this.#runtime.log.warn("an object exceeds the memory budget", { object: id, problem: object.message });
+    // The object's status soon lists no hosts. It is then refused like a new one, and its message no longer has this cause.
+    if (grantedBytes === 0 && demand.heldBytes > 0 && old?.object.grantedBytes !== 0)
+      this.#runtime.log.warn(
+        "withdrawing an object's hosts, because the served hosts are over 20% above the memory budget",
+        { object: id, remedy },
+      );
     return described;
   }
 

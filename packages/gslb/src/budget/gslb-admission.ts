@@ -162,7 +162,10 @@ export class GslbAdmission {
   #estimator(
     gslb: Gslb,
     stored?: GslbRequest["stored"],
-  ): (servers: readonly GslbServer[], addresses: AddressCounts) => Pick<Demand, "bytes" | "deflatedBytes"> {
+  ): (
+    servers: readonly GslbServer[],
+    addresses: AddressCounts,
+  ) => Pick<Demand, "bytes" | "deflatedBytes" | "uncheckedBytes"> {
     const perHost = policyBytes(gslb, stored);
     const keptBytes = keptRecordBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
@@ -171,7 +174,7 @@ export class GslbAdmission {
       const ceilingBytes = heldCeiling * (ofHosts - serviceBytes * backendCount(servers));
       const uncheckedBytes = Math.max(ofHosts, servers.length > 0 ? keptBytes : 0) + servers.length * perHost;
       const bytes = uncheckedBytes + servers.length * perAddress * Math.max(0, addresses.all - 1);
-      if (bytes <= ceilingBytes) return { bytes };
+      if (bytes <= ceilingBytes) return uncheckedBytes < bytes ? { bytes, uncheckedBytes } : { bytes };
       return { bytes, deflatedBytes: uncheckedBytes <= ceilingBytes ? uncheckedBytes : 0 };
     };
   }
