@@ -70,10 +70,24 @@ test("served hosts far above the budget are dropped in the namespace that holds 
   ]);
 });
 
-test("health checks stop before hosts are dropped, but only if that is enough", () => {
+test("health checks stop before hosts are dropped", () => {
   const checked = { ...gslb("a/x", 110, 110), uncheckedBytes: 100 };
   assert.deepEqual(refused(checked, gslb("a/y", 20, 20)), ["a/x objectBytes 100"]);
-  assert.deepEqual(refused(checked, gslb("a/y", 21, 21)), ["a/y namespaceBytes 0"]);
+  assert.deepEqual(refused(checked, gslb("a/y", 21, 21)), ["a/x objectBytes 100", "a/y namespaceBytes 0"]);
+});
+
+test("the same hosts stay dropped while their statuses are cleared one by one", () => {
+  const served = Array.from({ length: 16 }, (_, at) => ({ ...gslb(`a/g${at}`, 10, 10), uncheckedBytes: 9 }));
+  const dropped = (demands: Demand[]) => refused(...demands).filter((each) => each.endsWith(" 0"));
+  for (const cleared of [[], [15], [15, 14], [13], [15, 14, 13]]) {
+    const demands = served.map(({ uncheckedBytes, ...each }, at) =>
+      cleared.includes(at) ? { ...each, heldBytes: 0 } : { ...each, uncheckedBytes },
+    );
+    assert.deepEqual(
+      dropped(demands),
+      ["a/g13", "a/g14", "a/g15"].map((key) => `${key} namespaceBytes 0`),
+    );
+  }
 });
 
 test("new Services take a namespace at most 20% past its limit, oldest Gslb first", () => {

@@ -150,11 +150,7 @@ function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): Reado
   };
   reduceTo(({ previousBytes }) => previousBytes);
   reduceTo(({ deflatedBytes }) => deflatedBytes);
-  // If hosts must go anyway, stopping these checks first would leave every remaining host without them.
-  let checksBytes = 0;
-  for (const demand of demands)
-    if (demand.uncheckedBytes !== undefined) checksBytes += bytesOf(demand) - demand.uncheckedBytes;
-  if (checksBytes >= excessBytes) reduceTo(({ uncheckedBytes }) => uncheckedBytes);
+  reduceTo(({ uncheckedBytes }) => uncheckedBytes);
   reduceTo(() => 0);
   return reduced;
 }
