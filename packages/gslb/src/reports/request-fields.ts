@@ -34,11 +34,11 @@ export function hasRequestLabel({ metadata }: ConfigMap, label: string): boolean
 
 /**
  * The entries of `data`, and of `binaryData`, where `kubectl create configmap --from-file` puts a file that is not UTF-8.
- * As in released versions, a binary entry is ignored, unless it is named like a field, as `hosts` and `hosts.txt` are.
+ * As in released versions, a binary entry is ignored, unless its key contains a field's name, as `my-hosts.txt` does.
  */
 function entriesOf({ data = {}, binaryData = {} }: RequestData): readonly (readonly [string, string])[] {
   const decoded = Object.entries(binaryData)
-    .filter(([key]) => drainFields.some((field) => key.toLowerCase().startsWith(field)))
+    .filter(([key]) => drainFields.some((field) => key.toLowerCase().includes(field)))
     .map(([key, base64]) => [key, decodeText(Buffer.from(base64, "base64"), { lossy: true })] as const);
   return [...Object.entries(data), ...decoded];
 }
