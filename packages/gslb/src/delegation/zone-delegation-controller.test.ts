@@ -335,3 +335,19 @@ test("an invalid ZoneDelegation gets its status even after a write conflict", as
   await harness.settle(5_000);
   assert.match(conditionOf(harness.objects.get("a-x"), "Accepted"), /^False InvalidZone/);
 });
+
+test("a delegation is not withdrawn while the caches are from a snapshot", async () => {
+  const provider = new FakeProvider();
+  const zone = zoneDelegation("a-x", "a.x");
+  const zones = [{ ...zone, spec: { ...zone.spec!, doFinalize: true } }];
+  const { own, controller, served, remove, settle } = openZoneHarness({ zones, provider });
+  await settle();
+  own.isSuspended = true;
+  remove("a-x");
+  await settle();
+  assert.deepEqual([provider.delegated.size, served.zones], [1, ["a.x"]]);
+  own.isSuspended = false;
+  controller.enqueueAll();
+  await settle();
+  assert.equal(provider.delegated.size, 0);
+});

@@ -47,6 +47,8 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly provider: DelegationProvider | undefined;
   /** Whether this replica serves its zones and is not shutting down. Call `enqueueAll` when that becomes true. */
   readonly isAnswering: () => boolean;
+  /** Whether the caches are from a snapshot, which is no basis for updating the parent zone. Call `enqueueAll` when that ends. */
+  readonly isSuspended?: () => boolean;
 }
 
 /** When to reconcile again. `lagging` means once the informer cache has caught up with a write. */
@@ -254,7 +256,7 @@ export class ZoneDelegationController {
     delegation: DelegationOutcome | undefined;
     recheckMs: number | undefined;
   }> {
-    const { served, fleet, isAnswering } = this.#options;
+    const { served, fleet, isAnswering, isSuspended } = this.#options;
     const { nameServers } = this;
     const zone = spec.loadBalancedZone;
     served.setMembers(zone, nameServers.drained(zone));
@@ -273,7 +275,9 @@ export class ZoneDelegationController {
     const [{ reports, plan }, delegation] = await Promise.all([
       planning,
       // A starting replica cannot answer resolvers yet, and a terminating one may have outdated settings.
-      isAnswering() ? this.#parent.ensure(spec, { found, parent }, signal) : undefined,
+      isAnswering() && isSuspended?.() !== true
+        ? this.#parent.ensure(spec, { found, parent }, signal)
+        : undefined,
     ]);
     const isChanged = !deepEqual(
       [before?.requested ?? [], before?.drained ?? []],
@@ -299,6 +303,7 @@ export class ZoneDelegationController {
         : undefined;
     }
     const problem = this.observe(zone);
+    if (this.#options.isSuspended?.() === true) return undefined;
     // The current spec of an invalid object was never delegated.
     const pairs = problem === undefined ? this.#parent.all(zone) : this.#parent.former(zone);
     const pair = pairs.at(-1);
@@ -335,7 +340,7 @@ export class ZoneDelegationController {
     signal: AbortSignal,
   ): Promise<number | "changed" | undefined> {
     const left = this.#parent.former(zone);
-    if (left.length === 0) return undefined;
+    if (left.length === 0 || this.#options.isSuspended?.() === true) return undefined;
     const waiting = await this.#parent.withdraw(zone, left, { found, signal });
     if (waiting.length === left.length) return Math.min(...waiting.map(({ afterMs }) => afterMs));
     const pairs = waiting.map(({ pair }) => pair);

@@ -85,14 +85,18 @@ export class GraceStore {
     return this.#writer.run(signal);
   }
 
-  /** Applies the stored records as at a startup. A deleted Gslb that only the snapshot had a record for is past its period. */
+  /** Replaces the snapshot's records of deleted Gslbs with the stored ones, as at a startup. */
   #reload(): void {
     const { gslbs, watcher } = this.#options;
     for (const [name, keys] of this.#keys) {
       const current = watcher.get(name);
       const records = current === undefined ? [] : parseGraceRecords(current);
       if (typeof records === "string") continue;
-      for (const key of keys.difference(new Set(records.map(objectKey)))) gslbs.dropDeleted(key);
+      const stored = new Map(records.map((record) => [objectKey(record), record]));
+      for (const key of [...keys]) {
+        const own = gslbs.records.get(key)!;
+        if (!deepEqual(own, { ...stored.get(key), deletedAt: own.deletedAt })) gslbs.dropDeleted(key);
+      }
     }
     this.#adopted.clear();
     this.#isLoaded = false;

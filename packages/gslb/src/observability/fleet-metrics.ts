@@ -89,7 +89,7 @@ export const fleetMetrics: ScrapedMetrics = {
     "isLeading",
   ),
   meridian_operator_api_server_lost: flag(
-    "1 while this replica cannot reach the API server and uses the last known state. Always 0 without leader election.",
+    "1 while this replica cannot reach the API server and uses the last known state. Without leader election, only a replica that started from its snapshot reports this.",
     "hasLostApiServer",
   ),
   meridian_operator_muted: flag(

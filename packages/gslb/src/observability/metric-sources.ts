@@ -58,7 +58,7 @@ export interface BalancerReadings {
   readonly isVouching: boolean;
   /** Whether this replica is the leader, which writes statuses and DNSEndpoints. */
   readonly isLeading: boolean;
-  /** Whether this replica cannot reach the API server. Checked only with leader election. */
+  /** Whether this replica cannot reach the API server. Checked with leader election, or after a start from the snapshot. */
   readonly hasLostApiServer?: boolean;
   /** Whether this replica drops all queries, because it has no data or a sibling has newer data. */
   readonly isMuted?: boolean;

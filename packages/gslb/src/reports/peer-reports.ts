@@ -71,7 +71,7 @@ export class PeerReports extends EventEmitter<{ change: [zone: string] }> {
     peers.on("hostPoll", (session) => tasks.start("peer report", (signal) => this.#poll(session, signal)));
   }
 
-  /** Sets the reports from before a restart. Call it before any zone is added. */
+  /** Sets the reports from before a restart. They apply to the zones that are added later. */
   restore(reports: FleetReports): void {
     this.#persisted = reports;
   }

@@ -1,6 +1,7 @@
 import type { ObservedInformer } from "@meridian/controller";
-import { configMapType } from "@meridian/kube";
+import { configMapType, secretType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { gslbType } from "../resources/resource-types.ts";
 import { pollUntil } from "../tasks/poll-until.ts";
 
 export interface CatchUpOptions {
@@ -31,17 +32,26 @@ export async function catchUp(
   await pollUntil({ clock }, polling, () => !isStarting());
   await pollUntil({ clock }, { ...polling, timeoutMs: catchUpMs }, () => outdated().length === 0);
 
-  // The ConfigMaps hold state that cannot be computed again, so the wait for them has no limit.
-  const unlisted = (): ObservedInformer | undefined =>
-    outdated().find(({ type }) => type.kind === configMapType.kind);
-  if (unlisted() !== undefined)
-    log.warn("this replica started from the snapshot, and cannot lead until it has listed its ConfigMaps", {
-      problem: unlisted()?.status.lastFailure?.message,
-      remedy: "allow the operator to list and watch ConfigMaps in its namespace",
+  const unlisted = (): readonly ObservedInformer[] => outdated().filter(isRequired);
+  if (unlisted().length > 0)
+    log.warn("this replica started from the snapshot, and cannot lead until it has listed these resources", {
+      resources: unlisted().map(({ type }) => type.plural),
+      problem: unlisted()[0]?.status.lastFailure?.message,
+      remedy: "check that RBAC allows the operator to list and watch them",
     });
-  await pollUntil({ clock }, polling, () => unlisted() === undefined);
+  await pollUntil({ clock }, polling, () => unlisted().length === 0);
   if (outdated().length > 0)
     log.warn("timed out waiting for a list; this replica may lead with objects from the snapshot", {
       resources: outdated().map(({ type }) => type.plural),
     });
+}
+
+/**
+ * ConfigMaps and Secrets hold state that cannot be computed again, and outdated Gslbs would get new grace records. The wait
+ * for these has no limit.
+ */
+function isRequired({ type }: ObservedInformer): boolean {
+  return [configMapType, secretType, gslbType].some(
+    ({ group, kind }) => group === type.group && kind === type.kind,
+  );
 }

@@ -46,7 +46,7 @@ export interface ZoneHarness {
   readonly answered: Map<string, readonly string[]>;
   /** The addresses to which this cluster announced itself. */
   readonly announcedTo: string[];
-  readonly own: { addresses: OwnAddresses; isAnswering: boolean };
+  readonly own: { addresses: OwnAddresses; isAnswering: boolean; isSuspended?: boolean };
   /** While `isBehind` is set, the informer cache is stale and status writes conflict. */
   readonly informer: { isBehind: boolean };
   /** Advances simulated time. */
@@ -152,6 +152,7 @@ export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
     provider,
     ownAddresses: () => own.addresses,
     isAnswering: () => own.isAnswering,
+    isSuspended: () => own.isSuspended === true,
     announce: (_zone: ZonePair, servers) => void announcedTo.push(...servers.map(({ address }) => address)),
   });
   void controller.controller.run(new AbortController().signal);

@@ -24,7 +24,10 @@ for (const election of ["true", "false"])
     eu.intercept = async (target) => (target.includes("=meridian/standing") ? unavailable : undefined);
     await pass(120_000);
     assert.equal(eu.balancer.operator.readings.isLeading, false);
-    assert.match(JSON.stringify(logged), /cannot lead until it has listed its ConfigMaps/);
+    assert.match(JSON.stringify(logged), /cannot lead until it has listed these resources.*configmaps/);
+    // The alert for a catch-up that does not end needs both.
+    assert.match(await eu.page("/metrics"), /^meridian_snapshot_in_use 1$/m);
+    assert.match(await eu.page("/metrics"), /^meridian_operator_api_server_lost 0$/m);
     eu.intercept = async () => undefined;
     await pass(60_000);
     assert.equal(eu.balancer.operator.readings.isLeading, true);
@@ -113,15 +116,32 @@ for (const listedLast of ["/gslbs", "=meridian/deletion-grace"])
     await eu.restartFrom(older, { MERIDIAN_LEADER_ELECTION: "false" });
     await pass(5_000);
     eu.intercept = async (target) => (target.includes(listedLast) ? unavailable : undefined);
-    await pass(3_000);
+    await pass(70_000);
     eu.intercept = async () => undefined;
-    await pass(20_000);
+    await pass(40_000);
     assert.deepEqual([eu.answer(), us.answer()], ["", ""]);
     const { items } = await complete(
       eu.client.list(configMapType, { labelSelector: "meridian/deletion-grace" }),
     );
     assert.deepEqual(items, []);
   });
+
+test("a grace period that was shortened after the snapshot stays short", async () => {
+  const { eu, us, pass, complete } = await startFleet({ "meridian/deletion-grace": "30m" });
+  const older = eu.node.disk.read(file)!;
+  const body = { metadata: { annotations: { "meridian/deletion-grace": "1m" } } };
+  for (const { client } of [eu, us]) await complete(client.patch(gslbType, ref, { type: "merge", body }));
+  await pass(5_000);
+  for (const { client } of [eu, us]) await complete(client.delete(gslbType, ref));
+  await pass(5_000);
+  await eu.restartFrom(older);
+  await pass(5_000);
+  eu.intercept = async () => undefined;
+  await pass(30_000);
+  assert.deepEqual([eu.answer(), us.answer()], [targets.eu, targets.eu]);
+  await pass(30_000);
+  assert.deepEqual([eu.answer(), us.answer()], ["", ""]);
+});
 
 for (const change of ["created", "deleted"])
   test(`a lost peer's drain that was ${change} after the snapshot stays ${change}`, async () => {
@@ -170,8 +190,10 @@ test("a lost peer's DNSSEC key that the snapshot lacks is published again after 
   await eu.restartFrom(older);
   await pass(20_000);
   assert.equal(keyCount(), 1);
+  eu.intercept = async (target) => (target.includes("/secrets") ? unavailable : undefined);
+  await pass(70_000);
   eu.intercept = async () => undefined;
-  for (const ms of [5_000, 60_000]) {
+  for (const ms of [35_000, 60_000]) {
     await pass(ms);
     assert.equal(keyCount(), 2);
   }

@@ -112,8 +112,8 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
         }),
       ),
     ),
-    // The parent zone can be written without the API server, but a snapshot may have outdated addresses and drains.
-    isAnswering: () => isAnswering && !provisioning.signal.aborted && !inputs.leadership.isSuspended,
+    isAnswering: () => isAnswering && !provisioning.signal.aborted,
+    isSuspended: () => inputs.leadership.isSuspended,
     announce: (zone, servers) => announce({ ...options, tasks }, zone, servers),
   });
   const unknownPeers = new UnknownPeers(runtime.clock, {

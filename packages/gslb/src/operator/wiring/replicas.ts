@@ -112,9 +112,10 @@ export function assembleReplicas(
     apiContact: contact,
     replicaSurvey: survey,
     watchSiblings() {
+      if (config.leaderElection || snapshot.ageSeconds !== undefined)
+        tasks.start("probe the API server", (signal) => contact.run(signal));
       // Without leader election, there are no other replicas.
       if (!config.leaderElection) return void (authority.isMuted = false);
-      tasks.start("probe the API server", (signal) => contact.run(signal));
       monitor.start();
       tasks.startLoop("survey the replicas", runtime.clock, (signal) => survey.run(signal));
     },
