@@ -9,7 +9,7 @@ import {
 } from "@meridian/meridian/internal/testdata/demo-objects";
 import { SimulatedFleet } from "@meridian/meridian/internal/testdata/simulated-fleet";
 import {
-  installParentKey,
+  createParentKey,
   parentAddress,
   serveParent,
 } from "@meridian/meridian/internal/testdata/simulated-parent";
@@ -159,7 +159,7 @@ export class SteeredFleet extends SimulatedFleet {
       ...(!keyless.includes(tag) && { peerKey: fleetKeyText }),
     });
     const { client } = await this.start(tag);
-    if (this.parent !== undefined) await installParentKey(this, tag);
+    if (this.parent !== undefined) await this.complete(createParentKey(this.clusters.get(tag)!.client));
     if (replicated.includes(tag)) {
       this.addReplica(`${tag}2`, `10.${tags.indexOf(tag)}.0.2`, tag);
       this.balance(`${tag}2`);

@@ -12,7 +12,7 @@ import { configMapType, seriesEventType } from "@meridian/kube";
 import { zone, type Settings } from "../testdata/simulated-cluster.ts";
 import { SimulatedFleet } from "../testdata/simulated-fleet.ts";
 import {
-  installParentKey,
+  createParentKey,
   keyFile,
   nsSet,
   parentAddress,
@@ -61,7 +61,7 @@ class Fleet extends SimulatedFleet {
   async join(tag: string): Promise<void> {
     this.add(tag, addresses[tag]!, this.#config);
     await this.start(tag);
-    await installParentKey(this, tag);
+    await this.complete(createParentKey(this.clusters.get(tag)!.client));
   }
 
   /** The parent's NS set, and the distinct ones of the running clusters. */

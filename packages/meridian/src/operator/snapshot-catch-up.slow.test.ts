@@ -5,7 +5,7 @@ import { dnsKeysLabel, drainConfigMap, gslbType, type Gslb } from "@meridian/gsl
 import { configMapType, ingressType, secretType } from "@meridian/kube";
 import { createIngress } from "../testdata/demo-objects.ts";
 import { zone } from "../testdata/simulated-cluster.ts";
-import { keyFile, parentAddress, serveParent, serverOf } from "../testdata/simulated-parent.ts";
+import { createParentKey, parentAddress, serveParent, serverOf } from "../testdata/simulated-parent.ts";
 import { file, ref, startFleet, targets, unavailable } from "../testdata/snapshot-fleet.ts";
 
 for (const election of ["true", "false"])
@@ -229,15 +229,7 @@ test("a restored replica leaves the delegation alone until it has caught up", as
       .recordSetsOf(serverOf("eu"))
       .flatMap(({ data }) => data)
       .join();
-  const metadata = { namespace: "k8gb", name: "parent", labels: { [dnsKeysLabel]: "parent" } };
-  await complete(
-    eu.client.create(secretType, {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata,
-      stringData: { key: keyFile("k") },
-    }),
-  );
+  await complete(createParentKey(eu.client));
   await pass(3_000);
   await eu.restartFrom(eu.node.disk.read(file)!, {
     EDGE_DNS_SERVERS: parentAddress,

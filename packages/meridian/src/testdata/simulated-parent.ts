@@ -1,3 +1,4 @@
+import type { KubeClient } from "@meridian/controller";
 import {
   Authority,
   createRequestPipeline,
@@ -50,9 +51,9 @@ export async function serveParent(
   return parent;
 }
 
-/** Lets a running cluster update the parent zone. */
-export async function installParentKey(fleet: SimulatedFleet, tag: string): Promise<void> {
+/** Lets a cluster update the parent zone. */
+export async function createParentKey(client: KubeClient): Promise<void> {
   const metadata = { namespace: "k8gb", name: "parent", labels: { "meridian/dns-keys": "parent" } };
   const object = { apiVersion: "v1", kind: "Secret", metadata, data: { key: btoa(keyFile("k")) } };
-  await fleet.complete(fleet.clusters.get(tag)!.client.create(secretType, object));
+  await client.create(secretType, object);
 }
