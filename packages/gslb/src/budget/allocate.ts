@@ -25,7 +25,7 @@ export interface Demand {
    * health checks, or 0 if that is still too much.
    */
   readonly deflatedBytes?: number;
-  /** Set instead of `deflatedBytes` if health checks add less than that. It is the served hosts' size without them. */
+  /** The served hosts' size without health checks. Set if those add to it, and `deflatedBytes` is not set. */
   readonly uncheckedBytes?: number;
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;

@@ -47,7 +47,7 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly provider: DelegationProvider | undefined;
   /** Whether this replica serves its zones and is not shutting down. Call `enqueueAll` when that becomes true. */
   readonly isAnswering: () => boolean;
-  /** Whether the caches are from a snapshot, which is no basis for updating the parent zone. Call `enqueueAll` when that ends. */
+  /** Whether the caches may be outdated after a start from the snapshot. The parent zone is then not updated. Call `enqueueAll` when that ends. */
   readonly isSuspended?: () => boolean;
 }
 

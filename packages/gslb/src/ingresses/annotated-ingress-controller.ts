@@ -42,8 +42,8 @@ export interface AnnotatedIngressOptions {
 
 /** The server-side apply manager of the Gslb fields that come from annotations. */
 const fieldManager = "meridian-annotated-ingress";
-/** Usually the watch event comes first. There is none if the annotations were changed back before a relist. */
-const afterOutdated = { requeueAfterMs: 30_000 };
+/** A watch event usually triggers the retry sooner, but there is none if the annotations were changed back before a relist. */
+const retryForOutdatedCache = { requeueAfterMs: 30_000 };
 
 /**
  * Creates a Gslb for each Ingress with the annotation `k8gb.io/strategy`, as k8gb does, and deletes it when the
@@ -134,7 +134,7 @@ export class AnnotatedIngressController {
     const obsolete =
       current === undefined ? [] : await this.#applied(ingress, extraFields(current, desired), signal);
     if (current !== undefined && matchesDesired(current, desired) && obsolete.length === 0) return undefined;
-    if (await this.#isOutdated(ingress, signal)) return afterOutdated;
+    if (await this.#isOutdated(ingress, signal)) return retryForOutdatedCache;
     try {
       if (current !== undefined && controllerOf(current) === undefined)
         await this.#patch(current, { metadata: { annotations: { [adoptedAnnotation]: "true" } } }, signal);
@@ -160,7 +160,7 @@ export class AnnotatedIngressController {
     const stored = await this.#fetchGslb(ingress, signal);
     if (stored === undefined || stored.metadata.uid !== gslb.metadata.uid) return undefined;
     if (appliedFields(stored) === undefined) return undefined;
-    if (await this.#isOutdated(ingress, signal)) return afterOutdated;
+    if (await this.#isOutdated(ingress, signal)) return retryForOutdatedCache;
     const { uid = "", resourceVersion = "" } = stored.metadata;
     if (stored.metadata.annotations?.[adoptedAnnotation] !== undefined) {
       // A user may have written it, so it is released and not deleted.

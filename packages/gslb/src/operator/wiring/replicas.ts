@@ -112,6 +112,7 @@ export function assembleReplicas(
     apiContact: contact,
     replicaSurvey: survey,
     watchSiblings() {
+      // Without the probe, a replica that answers from its snapshot would report the API server as lost after its return.
       if (config.leaderElection || snapshot.ageSeconds !== undefined)
         tasks.start("probe the API server", (signal) => contact.run(signal));
       // Without leader election, there are no other replicas.
