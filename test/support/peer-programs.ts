@@ -68,8 +68,13 @@ export async function peerProgram(name: PeerName): Promise<string> {
   return program;
 }
 
-/** The path contains a hash of the sources and flags, so a stale build is never used. */
+/** The path of a build contains a hash of the sources and flags, so a stale one is never used. */
 async function programPath(name: PeerName): Promise<string> {
+  const prebuilt = name === "kube-apiserver" ? process.env["TEST_KUBE_APISERVER"] : undefined;
+  if (prebuilt !== undefined) {
+    if (!existsSync(prebuilt)) throw new Error(`TEST_KUBE_APISERVER names a missing file: "${prebuilt}"`);
+    return prebuilt;
+  }
   const hash = createHash("sha256").update(JSON.stringify(flagsOf(name)));
   for (const file of (await readdir(sourcesOf(name))).toSorted())
     hash.update(file).update(await readFile(path.join(sourcesOf(name), file)));
