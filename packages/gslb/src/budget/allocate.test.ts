@@ -47,9 +47,26 @@ test("a DNSEndpoint gets what is left of its namespace's share, after the older 
 test("one namespace's DNSEndpoints do not block new hosts while the caches take part of the total", () => {
   const demands = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
   assert.deepEqual(
-    [...allocate(demands, limits, 30).refusals],
+    [...allocate(demands, limits, { cacheBytes: 30 }).refusals],
     [[demands[1], { limit: "totalBytes", grantedBytes: 25 }]],
   );
+});
+
+test("served static records come before new ones, even those of a namespace that uses less", () => {
+  const grants = (demands: Demand[], servedBytes: number, cacheBytes = 0) => {
+    const { refusals } = allocate(demands, limits, {
+      cacheBytes,
+      servedStatic: new Map([["a", servedBytes]]),
+    });
+    return demands.map((each) => refusals.get(each)?.grantedBytes ?? each.bytes);
+  };
+  const demands = [endpoint("a/x", 40), endpoint("a/y", 30), endpoint("b/x", 50)];
+  assert.deepEqual(grants(demands, 0), [40, 10, 50]);
+  assert.deepEqual(grants(demands, 70), [40, 30, 30]);
+  assert.deepEqual(grants(demands, 60), [40, 20, 40], "records that were added since are new");
+  assert.deepEqual(grants([...demands, gslb("c/x", 50, 50)], 70), [40, 10, 0, 50], "served hosts come first");
+  const dominant = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
+  assert.deepEqual(grants(dominant, 70, 30), [40, 25, 5], "one namespace cannot block all new hosts");
 });
 
 test("the namespace that uses most is refused first, even if its objects are older", () => {

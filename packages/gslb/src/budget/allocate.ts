@@ -1,4 +1,6 @@
 import type { BudgetConfig, LimitName } from "../config/budget-config.ts";
+import { ByteTotals } from "./byte-totals.ts";
+import type { ServedStatic } from "./served-static.ts";
 
 export type BudgetLimits = Pick<
   BudgetConfig,
@@ -64,12 +66,19 @@ interface Request {
 /**
  * Divides the budget. The result does not depend on the order of the demands, so all replicas refuse the same objects.
  *
- * Served hosts come first. DNSEndpoints follow, because they too may be served already, then the new hosts of peers, and then
- * local ones. Within a namespace, older objects come first. Between namespaces, the one that uses least does.
+ * Served hosts come first, and then served static records. Other static records follow, because an older version may have
+ * served them, then the new hosts of peers, and then local ones. Within a namespace, older objects come first. Between namespaces, the one that uses least does.
  *
  * @param cacheBytes the part of the total that the informer caches take
  */
-export function allocate(demands: readonly Demand[], limits: BudgetLimits, cacheBytes = 0): Allocation {
+export function allocate(
+  demands: readonly Demand[],
+  limits: BudgetLimits,
+  {
+    cacheBytes = 0,
+    servedStatic = new Map(),
+  }: { readonly cacheBytes?: number; readonly servedStatic?: ServedStatic } = {},
+): Allocation {
   const reduced = reducedHolders(demands, limits);
   const heldBytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   const used = sumByNamespace(demands, heldBytesOf);
@@ -98,7 +107,11 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits, cache
   const rankOf = ({ demand: { kind }, level }: Request): number =>
     kind === "DNSEndpoint" && level > dominantBytes ? kindOrder.length : kindOrder.indexOf(kind);
   requests.sort((a, b) => rankOf(a) - rankOf(b) || a.level - b.level);
-  for (const { demand, heldBytes, refusal: byShare } of requests) {
+  const kept = keptStaticBytes(requests, servedStatic, { dominantBytes, freeBytes });
+  for (const bytes of kept.values()) freeBytes -= bytes;
+  for (const request of requests) {
+    const { demand, refusal: byShare } = request;
+    const heldBytes = kept.get(demand) ?? request.heldBytes;
     const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
     const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;
     const fits = wantedBytes <= Math.max(0, freeBytes + replacedBytes);
@@ -110,6 +123,29 @@ export function allocate(demands: readonly Demand[], limits: BudgetLimits, cache
     if (refusal !== undefined) refusals.set(demand, refusal);
   }
   return { refusals, beforeOverflow };
+}
+
+/** The part of each DNSEndpoint that its namespace has served before, and that new objects therefore cannot take. */
+function keptStaticBytes(
+  requests: readonly Request[],
+  servedStatic: ServedStatic,
+  room: { readonly dominantBytes: number; readonly freeBytes: number },
+): ReadonlyMap<Demand, number> {
+  const kept = new Map<Demand, number>();
+  const totals = new ByteTotals();
+  for (const { demand, refusal } of requests) {
+    if (demand.kind !== "DNSEndpoint") continue;
+    const servedBytes = Math.min(servedStatic.get(demand.namespace) ?? 0, room.dominantBytes);
+    const bytes = Math.min(
+      refusal?.grantedBytes ?? demand.bytes,
+      servedBytes - totals.of(demand.namespace),
+      room.freeBytes - totals.sum,
+    );
+    if (bytes <= 0) continue;
+    kept.set(demand, bytes);
+    totals.add(demand.namespace, bytes);
+  }
+  return kept;
 }
 
 /** The limits for tenants do not apply to a zone, whose hosts may come from many namespaces of the peers. */
@@ -125,7 +161,7 @@ function refusalFor(
 ): Refusal | undefined {
   const [limit, freeBytes] = rooms.reduce((a, b) => (b[1] < a[1] ? b : a));
   if (bytes - heldBytes <= freeBytes) return undefined;
-  return { limit, grantedBytes: kind === "DNSEndpoint" ? Math.max(0, freeBytes) : heldBytes };
+  return { limit, grantedBytes: heldBytes + (kind === "DNSEndpoint" ? Math.max(0, freeBytes) : 0) };
 }
 
 /**

@@ -224,43 +224,77 @@ test("a request gets what a new allocation would grant, whatever came before it"
       "unserve",
       "release",
       "cache",
+      "store",
     ),
     at: fc.nat(11),
     bytes: fc.constantFrom(1, 2, 3, 5, 8, 13, 21, 34, 55, 70),
   });
   const history = fc.array(step, { minLength: 60, maxLength: 60 });
-  const property = fc.property(history, fc.constantFrom(90, 90, 40), (steps, namespaceBytes) => {
-    const limits = { totalBytes: 100, namespaceBytes, objectBytes: 60 };
-    const ledger = new BudgetLedger(runtime, limits);
-    const demands = new Map<number, Demand>();
-    let cacheBytes = 0;
-    for (const { action, at, bytes: newBytes } of steps) {
-      const kind = at === 11 ? "Zone" : at % 5 === 4 ? "DNSEndpoint" : "Gslb";
-      const place = { namespace: kind === "Zone" ? "" : `team${at % 2}`, name: `o${at}` };
-      if (action === "cache") ledger.setCacheBytes((cacheBytes = at));
-      else if (action === "release") {
-        demands.delete(at);
-        ledger.release(kind, objectKey(place));
-      } else {
-        const before = demands.get(at);
-        const bytes = action === "resize" ? newBytes : (before?.bytes ?? newBytes);
-        const isServed = action === "serve" && kind !== "DNSEndpoint";
-        const heldBytes = isServed
-          ? bytes
-          : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
-        const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
-        const gainsServices = action === "grow" && kind === "Gslb" && heldBytes > 0;
-        const demand = gainsServices
-          ? { ...base, bytes: bytes + newBytes, heldBytes: heldBytes + newBytes, previousBytes: heldBytes }
-          : base;
-        const expected = allocate([...demands.set(at, demand).values()], limits, cacheBytes).refusals.get(
-          demand,
-        );
-        assert.equal(ledger.request(demand)?.grantedBytes, expected?.grantedBytes);
+  const property = fc.property(
+    history,
+    fc.constantFrom(90, 90, 40),
+    fc.constantFrom(3, 5),
+    (steps, namespaceBytes, endpointEvery) => {
+      const limits = { totalBytes: 100, namespaceBytes, objectBytes: 60 };
+      const ledger = new BudgetLedger(runtime, limits);
+      const demands = new Map<number, Demand>();
+      let cacheBytes = 0;
+      let servedStatic = new Map<string, number>();
+      for (const { action, at, bytes: newBytes } of steps) {
+        const kind = at === 11 ? "Zone" : at % endpointEvery === 0 ? "DNSEndpoint" : "Gslb";
+        const place = { namespace: kind === "Zone" ? "" : `team${at % 2}`, name: `o${at}` };
+        if (action === "cache") ledger.setCacheBytes((cacheBytes = at));
+        else if (action === "store")
+          ledger.setServedStatic((servedStatic = new Map(ledger.nextServedStatic())));
+        else if (action === "release") {
+          demands.delete(at);
+          ledger.release(kind, objectKey(place));
+        } else {
+          const before = demands.get(at);
+          const bytes = action === "resize" ? newBytes : (before?.bytes ?? newBytes);
+          const isServed = action === "serve" && kind !== "DNSEndpoint";
+          const heldBytes = isServed
+            ? bytes
+            : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
+          const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
+          const gainsServices = action === "grow" && kind === "Gslb" && heldBytes > 0;
+          const demand = gainsServices
+            ? { ...base, bytes: bytes + newBytes, heldBytes: heldBytes + newBytes, previousBytes: heldBytes }
+            : base;
+          const expected = allocate([...demands.set(at, demand).values()], limits, {
+            cacheBytes,
+            servedStatic,
+          }).refusals.get(demand);
+          assert.equal(ledger.request(demand)?.grantedBytes, expected?.grantedBytes);
+        }
       }
+    },
+  );
+  await fc.assert(property, { seed: 1, numRuns: 1_500 });
+});
+
+test("storing what is served changes no grant, and new objects then displace no static records", async () => {
+  const { runtime } = testApi({ types: [] });
+  const object = fc.record({
+    kind: fc.constantFrom("DNSEndpoint", "DNSEndpoint", "Gslb"),
+    namespace: fc.constantFrom("a", "b", "c"),
+    bytes: fc.integer({ min: 1, max: 50 }),
+  });
+  const property = fc.property(fc.array(object, { minLength: 8, maxLength: 8 }), (objects) => {
+    const ledger = new BudgetLedger(runtime, { totalBytes: 100, namespaceBytes: 90, objectBytes: 90 });
+    const demands: Demand[] = [];
+    const grants = () => demands.map((demand) => ledger.request(demand)?.grantedBytes ?? demand.bytes);
+    for (const [at, each] of objects.entries()) {
+      const before = grants();
+      ledger.setServedStatic(ledger.nextServedStatic());
+      assert.deepEqual(grants(), before);
+      const demand = { ...each, name: `o${at}`, since: `${at}`, heldBytes: 0 };
+      const isServed = ledger.request(demand) === undefined && demand.kind === "Gslb";
+      demands.push(isServed ? { ...demand, heldBytes: demand.bytes } : demand);
+      assert.deepEqual(grants().slice(0, at), before);
     }
   });
-  await fc.assert(property, { seed: 1, numRuns: 1_500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 test("the largest namespace and object are reported against their limits, without refused objects and zones", () => {

@@ -16,6 +16,7 @@ import {
 } from "./allocate.ts";
 import { ByteTotals } from "./byte-totals.ts";
 import { Grants } from "./grants.ts";
+import type { ServedStatic } from "./served-static.ts";
 
 /** An object that is not served in full. */
 export interface RefusedObject extends OverBudgetObject {
@@ -56,6 +57,8 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** By namespace and kind, the smallest addition for which the last allocation had no room at all. */
   readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
   readonly #held = new ByteTotals();
+  readonly #staticDemanded = new ByteTotals();
+  #servedStatic: ServedStatic = new Map();
   #cacheBytes = 0;
   #wantedCacheBytes = 0;
   #isOutdated = false;
@@ -69,8 +72,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
   get reading(): BudgetReading {
     let usedBytes = this.#demanded.sum + this.#cacheBytes;
-    for (const id of this.#refused.keys())
-      usedBytes -= (this.#demands.get(id)?.bytes ?? 0) - this.#grantOf(id);
+    for (const id of this.#refused.keys()) usedBytes -= this.#refusedBytesOf(id);
     return {
       limitBytes: this.#limits.totalBytes,
       usedBytes,
@@ -111,6 +113,28 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     this.#grants = undefined;
     this.#cacheBytes = bytes;
     if (this.#refused.size > 0 || this.#demanded.sum + bytes > this.#limits.totalBytes) this.#invalidate();
+  }
+
+  /** Applies the stored value. Every replica uses that one, so that all refuse the same objects. */
+  setServedStatic(stored: ServedStatic): void {
+    if (deepEqual([...stored], [...this.#servedStatic])) return;
+    this.#servedStatic = stored;
+    this.#grants = undefined;
+    if (this.#refused.size > 0) this.#invalidate();
+  }
+
+  /** The value to store. Records that served hosts or the caches have displaced still count, so that they return first. */
+  nextServedStatic(): ServedStatic {
+    const refused = new ByteTotals();
+    for (const [id, { object }] of this.#refused)
+      if (object.kind === "DNSEndpoint") refused.add(object.namespace, this.#refusedBytesOf(id));
+    const next = new Map<string, number>();
+    for (const [namespace, demandedBytes] of this.#staticDemanded.byNamespace) {
+      const grantedBytes = demandedBytes - refused.of(namespace);
+      const earlierBytes = Math.min(demandedBytes, this.#servedStatic.get(namespace) ?? 0);
+      next.set(namespace, Math.max(grantedBytes, earlierBytes));
+    }
+    return next;
   }
 
   record(demand: Demand): void {
@@ -182,6 +206,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     );
   }
 
+  #refusedBytesOf(id: string): number {
+    return (this.#demands.get(id)?.bytes ?? 0) - this.#grantOf(id);
+  }
+
   #replace(id: string, demand: Demand | undefined): void {
     const before = this.#demands.get(id);
     if (before !== undefined) this.#count(before, -1);
@@ -204,9 +232,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return demand.heldBytes <= (before?.bytes ?? 0) || this.#fits(demand, this.#grants.bytes);
   }
 
-  #count({ namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
+  #count({ kind, namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
     this.#demanded.add(namespace, sign * bytes);
     this.#held.add(namespace, sign * heldBytes);
+    if (kind === "DNSEndpoint") this.#staticDemanded.add(namespace, sign * bytes);
   }
 
   #fits(demand: Demand, used: ByteTotals): boolean {
@@ -237,7 +266,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
     const demands = [...this.#demands.values()];
-    const allocation = allocate(demands, this.#limits, this.#cacheBytes);
+    const allocation = allocate(demands, this.#limits, {
+      cacheBytes: this.#cacheBytes,
+      servedStatic: this.#servedStatic,
+    });
     const { refusals } = allocation;
     for (const [id, { object }] of this.#refused) {
       const demand = this.#demands.get(id);

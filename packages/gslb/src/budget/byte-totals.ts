@@ -7,6 +7,11 @@ export class ByteTotals {
     return this.#sum;
   }
 
+  /** The namespaces whose total is not 0. */
+  get byNamespace(): ReadonlyMap<string, number> {
+    return this.#byNamespace;
+  }
+
   of(namespace: string): number {
     return this.#byNamespace.get(namespace) ?? 0;
   }

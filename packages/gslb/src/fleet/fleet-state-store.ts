@@ -7,6 +7,8 @@ import {
 } from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import type { BudgetLedger } from "../budget/budget-ledger.ts";
+import { parseServedStatic, servedStaticData } from "../budget/served-static.ts";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ClusterReport } from "../protocol/cluster-report.ts";
@@ -35,6 +37,7 @@ export interface FleetStateStoreOptions {
   readonly peers: Pick<Peers, "key">;
   readonly members: Pick<ZoneMembers, "geoTags">;
   readonly leadership: Leadership;
+  readonly budget?: Pick<BudgetLedger, "setServedStatic" | "nextServedStatic"> | undefined;
   /** Collects the state to publish, given the published one. */
   readonly describe: (before: ClusterState | undefined) => ClusterState;
 }
@@ -46,7 +49,7 @@ const writeLimit = { burst: 10, refillMs: 10_000 };
 
 /**
  * Writes the ConfigMap `meridian-fleet-state`. It publishes the `ClusterState`, and persists the peers' drains, so that
- * they survive a restart of this cluster while the peer that stores them is down.
+ * they survive a restart of this cluster while the peer that stores them is down. It also persists `ServedStatic`.
  */
 export class FleetStateStore {
   readonly #runtime: Pick<Runtime, "clock" | "log" | "random">;
@@ -98,6 +101,7 @@ export class FleetStateStore {
     if (object === undefined) return;
     this.#stored = this.#accepted = object.data;
     this.#resourceVersion = object.metadata.resourceVersion;
+    this.#applyServedStatic(object);
     const published = parseClusterState(object);
     if (typeof published !== "string") this.#published = published;
     const state = parseFleetState(object);
@@ -130,6 +134,7 @@ export class FleetStateStore {
     const observe = (object?: ConfigMap): void => {
       this.#observed = object?.data ?? {};
       this.#resourceVersion = object?.metadata.resourceVersion;
+      if (object !== undefined) this.#applyServedStatic(object);
     };
     const { synced } = informer.addHandler({
       onAdd: observe,
@@ -148,6 +153,12 @@ export class FleetStateStore {
     this.#cancelSample?.();
   }
 
+  /** If the value is missing, the last one stays in use until the leader has restored it. */
+  #applyServedStatic(object: ConfigMap): void {
+    const stored = parseServedStatic(object);
+    if (stored !== undefined) this.#options.budget?.setServedStatic(stored);
+  }
+
   async #sample(signal: AbortSignal): Promise<void> {
     this.#cancelSample?.();
     await this.#store(signal);
@@ -155,7 +166,7 @@ export class FleetStateStore {
   }
 
   async #store(signal: AbortSignal): Promise<void> {
-    const { client, namespace, geoTag, fleet, peers, members, leadership } = this.#options;
+    const { client, namespace, geoTag, fleet, peers, members, leadership, budget } = this.#options;
     if (!leadership.isLeading) return;
     const reports = new Map([...fleet.zones].map(([zone, status]) => [zone, reportsToKeep(status)]));
     const state = {
@@ -166,7 +177,9 @@ export class FleetStateStore {
       peersWithoutFailbacks: fleet.peersWithoutFailbacks,
       reports,
     };
-    const persisted = fleetStateConfigMap(state, namespace);
+    const membership = fleetStateConfigMap(state, namespace);
+    const servedStatic = budget && servedStaticData(budget.nextServedStatic());
+    const persisted = { ...membership, data: { ...membership.data, ...servedStatic } };
     const described = this.#options.describe(this.#published);
     const desired = { ...persisted, data: { ...persisted.data, ...clusterStateData(described) } };
     const isIntact = this.#observed === undefined || deepEqual(this.#observed, this.#accepted);
