@@ -56,5 +56,7 @@ function shrinkAdvice(kind: string, limit: string): string {
   if (limit === "cache") return "Delete or shrink objects in that namespace";
   if (kind === "Addresses") return "Expose fewer addresses";
   if (kind === "Peer") return "Check fewer of the peers' addresses from outside";
-  return kind === "Zone" ? "Remove hosts from the peers" : "Remove names from the DNSEndpoint";
+  // A zone's hosts include those of refused local Gslbs, if a peer serves them.
+  if (kind === "Zone") return "Remove hosts or static records from this cluster, or hosts from its peers";
+  return "Remove names from the DNSEndpoint";
 }

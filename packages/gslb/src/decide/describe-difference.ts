@@ -13,11 +13,11 @@ export function describeDifference(
   switch (cause) {
     case "NXDomain":
       return {
-        message: `${geoTag} answers NXDOMAIN for ${hosts}: it has no Gslb for the name`,
+        message: `${geoTag} answers NXDOMAIN for ${hosts}: it serves no Gslb for the name`,
         remedy: createGslb,
       };
     case "GslbMissing":
-      return { message: `${differ}: ${geoTag} has no Gslb for the name`, remedy: createGslb };
+      return { message: `${differ}: ${geoTag} serves no Gslb for the name`, remedy: createGslb };
     case "PeersDiffer":
       return {
         message: `${differ}: ${geoTag} cannot reach ${others}`,

@@ -38,7 +38,7 @@ test("without the peer key, a Gslb that is deleted in one cluster", async (t) =>
   const { fleet, all, read, watch } = await openReaderFleet({ eu: "keyless", us: "keyless" });
   const [eu, us] = [all[0]!, all[1]!];
   const live = await watch();
-  const message = `eu answers NXDOMAIN for ${app}: it has no Gslb for the name`;
+  const message = `eu answers NXDOMAIN for ${app}: it serves no Gslb for the name`;
   assert.equal(await condition(fleet, "us", "app"), undefined);
   await fleet.complete(eu.client.delete(gslbType, ref("app")));
 
@@ -65,7 +65,7 @@ test("without the peer key, a Gslb that is deleted in one cluster", async (t) =>
       );
     }
     const [alone] = differences(await read([eu]));
-    assert.equal(alone!.message, "eu answers NXDOMAIN for 1 host: it has no Gslb for the name");
+    assert.equal(alone!.message, "eu answers NXDOMAIN for 1 host: it serves no Gslb for the name");
     assert.match(alone!.remedy, /add the --context of us/);
     const { answer } = await fleet.complete(live.host(app));
     assert.equal(answer, `${app} is answered from us: 192.0.2.2, but is NXDOMAIN in eu`);
@@ -140,12 +140,12 @@ test("a host that one cluster serves from a plain DNSEndpoint is not NXDOMAIN th
   assert.equal(await condition(fleet, "us", "app"), "False GslbMissing");
   for (const view of [live, await read(), await read([eu]), await read([us])])
     assert.deepEqual(brief(view), [
-      `error: eu and us give different answers for ${app}: eu has no Gslb for the name`,
+      `error: eu and us give different answers for ${app}: eu serves no Gslb for the name`,
     ]);
 
   await fleet.complete(eu.client.delete(dnsEndpointType, ref("plain")));
   await fleet.pass(25_000);
-  assert.deepEqual(brief(live), [`error: eu answers NXDOMAIN for ${app}: it has no Gslb for the name`]);
+  assert.deepEqual(brief(live), [`error: eu answers NXDOMAIN for ${app}: it serves no Gslb for the name`]);
 });
 
 test("a keyed fleet with two replicas, and a cluster without the key", async (t) => {

@@ -119,7 +119,7 @@ test("copes with k8gb, missing CRDs, partial RBAC, duplicate contexts and unreac
       (await read([all[0]!, k8gb]))
         .fleet()
         .problems.map(({ severity, message }) => `${severity}: ${message}`);
-    const missing = `error: za answers NXDOMAIN for ${main}: it has no Gslb for the name`;
+    const missing = `error: za answers NXDOMAIN for ${main}: it serves no Gslb for the name`;
     const differ = `eu and za give different answers for ${app}`;
     await fleet.pass(20_000);
     assert.deepEqual(await severities(), [missing, `warning: ${differ}`]);
