@@ -18,7 +18,7 @@ export interface Demand {
   readonly bytes: number;
   /** The part of `bytes` for the hosts that are already served: those in a Gslb's status, or a zone's stored ones. */
   readonly heldBytes: number;
-  /** Set if Services were added to the served hosts: `heldBytes` with only the Services in the Gslb's status. */
+  /** Set if Services or a health check were added to the served hosts: `heldBytes` with only those in the Gslb's status. */
   readonly previousBytes?: number;
   /** Set if the status lists no Services for a host, as during an outage of its Gateway. They may not be new, so only the total limits them. */
   readonly isRecovering?: boolean;
@@ -170,7 +170,7 @@ function refusalFor(
  * @returns what is left of `heldBytes`, for each object that loses any
  */
 function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): ReadonlyMap<Demand, number> {
-  const reduced = refusedServices(demands, heldCeiling * limits.namespaceBytes);
+  const reduced = refusedAdditions(demands, heldCeiling * limits.namespaceBytes);
   const bytesOf = (demand: Demand): number => reduced.get(demand) ?? demand.heldBytes;
   let excessBytes = -heldCeiling * limits.totalBytes;
   for (const demand of demands) excessBytes += bytesOf(demand);
@@ -192,17 +192,15 @@ function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): Reado
 }
 
 /**
- * Refuses the new Services that would take a namespace over its ceiling, so that they do not take the room of other namespaces.
+ * Refuses the new Services and health checks that would take a namespace over its ceiling, so that they do not take the room of other namespaces.
  *
  * @returns the `previousBytes` of each such Gslb
  */
-function refusedServices(demands: readonly Demand[], ceilingBytes: number): Map<Demand, number> {
+function refusedAdditions(demands: readonly Demand[], ceilingBytes: number): Map<Demand, number> {
   const refused = new Map<Demand, number>();
-  const growing = demands.filter(hasNewServices);
+  const growing = demands.filter(hasAdditions);
   if (growing.length === 0) return refused;
-  const used = sumByNamespace(demands, (each) =>
-    hasNewServices(each) ? each.previousBytes! : each.heldBytes,
-  );
+  const used = sumByNamespace(demands, (each) => (hasAdditions(each) ? each.previousBytes! : each.heldBytes));
   for (const demand of growing.sort(byAge)) {
     const level = used.get(demand.namespace)! + demand.heldBytes - demand.previousBytes!;
     if (level > ceilingBytes) refused.set(demand, demand.previousBytes!);
@@ -211,7 +209,7 @@ function refusedServices(demands: readonly Demand[], ceilingBytes: number): Map<
   return refused;
 }
 
-export function hasNewServices({ previousBytes, isRecovering = false }: Demand): boolean {
+export function hasAdditions({ previousBytes, isRecovering = false }: Demand): boolean {
   return previousBytes !== undefined && !isRecovering;
 }
 

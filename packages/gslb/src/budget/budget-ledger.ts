@@ -7,7 +7,7 @@ import {
   allocate,
   byAge,
   dominantBytesOf,
-  hasNewServices,
+  hasAdditions,
   heldCeiling,
   sharesOf,
   type BudgetLimits,
@@ -163,8 +163,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** Whether the demand is sure to keep its `heldBytes`. */
   #isBelowCeiling(demand: Demand): boolean {
     const { totalBytes, namespaceBytes } = this.#limits;
-    if (hasNewServices(demand) && this.#held.of(demand.namespace) > heldCeiling * namespaceBytes)
-      return false;
+    if (hasAdditions(demand) && this.#held.of(demand.namespace) > heldCeiling * namespaceBytes) return false;
     return this.#held.sum <= heldCeiling * totalBytes;
   }
 

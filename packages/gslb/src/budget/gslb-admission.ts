@@ -21,7 +21,7 @@ import { heldCeiling, type Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 import { hasRecoveringHost, withLastServices } from "./last-services.ts";
 import type { PeerOnlyAdmission } from "./peer-only-admission.ts";
-import { checkBytes, keptRecordBytes, policyBytes } from "./settings-cost.ts";
+import { checkBytes, hasNewCheck, keptRecordBytes, policyBytes } from "./settings-cost.ts";
 
 /** What is left of a Gslb that exceeds the budget. */
 export interface OverBudget {
@@ -64,7 +64,8 @@ export class GslbAdmission {
   /** Counts the hosts in a Gslb's status. At startup, call it for every Gslb before the first `check`. */
   reserve(gslb: Gslb): void {
     const { servers = [] } = gslb.status ?? {};
-    const estimate = this.#estimator(gslb)(servers, exposedCounts(gslb.status));
+    const served = hasNewCheck(gslb) ? withoutChecks(gslb) : gslb;
+    const estimate = this.#estimator(served)(servers, exposedCounts(gslb.status));
     this.#peerOnly.release(servers.map(hostOf));
     this.#ledger.record({ ...identityOf(gslb), ...estimate, heldBytes: estimate.bytes });
   }
@@ -103,7 +104,11 @@ export class GslbAdmission {
         : { all: addressesMax, ipv6: Math.min(addresses.ipv6, inStatus.ipv6) };
     const current = isAllHeld ? all : estimate(held, heldCounts);
     const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
-    const reduced = hasCostlierServices ? estimate(withLastServices(held, status), heldCounts) : current;
+    const addsCheck = this.#runsChecks && heldCounts.all > 1 && hasNewCheck(gslb);
+    const estimatePrevious = addsCheck ? this.#estimator(withoutChecks(gslb), stored) : estimate;
+    const previousServers = hasCostlierServices ? withLastServices(held, status) : held;
+    const reduced =
+      hasCostlierServices || addsCheck ? estimatePrevious(previousServers, heldCounts) : current;
     const previous = reduced.bytes < current.bytes ? reduced : current;
     const demand = {
       ...identityOf(gslb),
@@ -122,8 +127,10 @@ export class GslbAdmission {
     }
     const kept = refused.grantedBytes > 0 ? held : [];
     const keptHosts = new Set(kept.map(hostOf));
-    const keepsLastServices = kept.length > 0 && previous !== current && refused.grantedBytes < current.bytes;
-    const skipsChecks = kept.length > 0 && refused.grantedBytes < previous.bytes;
+    const isReverted = kept.length > 0 && previous !== current && refused.grantedBytes < current.bytes;
+    const keepsLastServices = isReverted && hasCostlierServices;
+    const skipsChecks =
+      (isReverted && addsCheck) || (kept.length > 0 && refused.grantedBytes < previous.bytes);
     const servicesText = keepsLastServices ? ", with their last Services" : "";
     const checksText = skipsChecks ? ", without health checks" : "";
     const addressesText =

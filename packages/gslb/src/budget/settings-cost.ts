@@ -1,3 +1,4 @@
+import { findCondition } from "@meridian/kube";
 import { storedSettings } from "../decide/answer-labels.ts";
 import { annotatedSettings, parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { readHealthCheck } from "../decide/health/health-check-settings.ts";
@@ -31,6 +32,16 @@ export function policyBytes(gslb: Gslb, stored?: () => readonly DnsEndpointRecor
 export function keptRecordBytes(gslb: Gslb, stored?: () => readonly DnsEndpointRecord[] | undefined): number {
   if (stored === undefined || parseGslbPolicy(gslb).policy !== undefined) return 0;
   return (stored() ?? []).reduce((sum, record) => sum + recordBytes(record), 0);
+}
+
+/** Whether a Gslb asks for a health check that its status does not report yet. That is unknown if its CRD prunes conditions. */
+export function hasNewCheck(gslb: Gslb): boolean {
+  const conditions = gslb.status?.conditions ?? [];
+  return (
+    conditions.length > 0 &&
+    findCondition(conditions, "HealthChecksPassing") === undefined &&
+    checkBytes(gslb) > 0
+  );
 }
 
 /** The active check of one address of one host. Hosts share a probe unless each sends its own name. */

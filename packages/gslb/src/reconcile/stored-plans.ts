@@ -1,4 +1,5 @@
 import { objectKey } from "@meridian/kube";
+import { hasNewCheck } from "../budget/settings-cost.ts";
 import { recordDecisions, type LatestPlan } from "../decide/record-decisions.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
@@ -35,6 +36,8 @@ export class StoredPlans {
     const key = objectKey(gslb.metadata);
     // This decides where an invalid Gslb's last valid strategy comes from.
     if (hasOutdatedEndpoint(old) !== hasOutdatedEndpoint(gslb)) enqueue(key);
+    // The budget refuses new health checks before it stops running ones.
+    if (hasNewCheck(old) !== hasNewCheck(gslb)) enqueue(key);
     const plan = latest(key)?.plan;
     const job = `${key} status`;
     // If the previous check is cancelled, the old status is unverified, so compare only with the plan.

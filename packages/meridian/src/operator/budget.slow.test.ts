@@ -496,6 +496,33 @@ test("hosts whose Ingress is too complex follow a proxy that has a load balancer
   assert.deepEqual(answer("app"), ["192.0.2.1"]);
 });
 
+test("a new health check is refused before a running one stops, also after a restart", async () => {
+  const { fleet, cluster, settle, createApp, accepted, refused, setHosts } = await open({
+    MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
+    MERIDIAN_HEALTH_CHECK_NETWORKS: "192.0.2.0/24",
+  });
+  const annotate = (name: string, annotations: object) =>
+    settle(
+      cluster().client.patch(gslbType, ref(name), { type: "merge", body: { metadata: { annotations } } }),
+    );
+  const addresses = times(4, (index) => `192.0.2.${index + 1}`).join();
+  await settle(createApp("newer"));
+  for (const name of ["app", "newer"]) {
+    await setHosts(name, 64);
+    await annotate(name, { "k8gb.io/exposed-ip-addresses": addresses });
+  }
+  await annotate("newer", { "meridian/health-check": "http" });
+  assert.deepEqual(refused(), []);
+  await annotate("app", { "meridian/health-check": "http" });
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await settle((await fleet.restart("eu")).ready);
+    assert.match((await accepted("app")).message, /^65 of 65 hosts are served, without health checks: /);
+    assert.equal((await accepted("newer")).status, "True");
+  }
+  await annotate("newer", { "meridian/health-check": null });
+  assert.deepEqual(refused(), []);
+});
+
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {
   const { fleet, cluster, settle, answer, accepted, setHosts } = await open({
     MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
