@@ -64,7 +64,8 @@ test("served static records come before new ones, even those of a namespace that
   assert.deepEqual(grants(demands, 0), [40, 10, 50]);
   assert.deepEqual(grants(demands, 70), [40, 30, 30]);
   assert.deepEqual(grants(demands, 60), [40, 20, 40], "records that were added since are new");
-  assert.deepEqual(grants([...demands, gslb("c/x", 50, 50)], 70), [40, 10, 0, 50], "served hosts come first");
+  assert.deepEqual(grants([...demands, gslb("c/x", 50, 50)], 70), [40, 15, 0, 50], "served hosts come first");
+  assert.deepEqual(grants([...demands, gslb("c/x", 35, 35)], 70), [40, 30, 0, 35], "they may grow a little");
   const dominant = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
   assert.deepEqual(grants(dominant, 70, 30), [40, 25, 5], "one namespace cannot block all new hosts");
 });

@@ -48,6 +48,9 @@ export interface Allocation {
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
 
+/** Served static records may exceed the budget by this share, so that a little growth of served hosts displaces none. */
+const staticOverflowShare = 0.05;
+
 /** DNSEndpoints that take a namespace past this size come last, or they would block all new hosts. */
 export function dominantBytesOf({ totalBytes }: BudgetLimits, cacheBytes: number): number {
   return 0.9 * (totalBytes - cacheBytes);
@@ -107,7 +110,10 @@ export function allocate(
   const rankOf = ({ demand: { kind }, level }: Request): number =>
     kind === "DNSEndpoint" && level > dominantBytes ? kindOrder.length : kindOrder.indexOf(kind);
   requests.sort((a, b) => rankOf(a) - rankOf(b) || a.level - b.level);
-  const kept = keptStaticBytes(requests, servedStatic, { dominantBytes, freeBytes });
+  const kept = keptStaticBytes(requests, servedStatic, {
+    dominantBytes,
+    freeBytes: freeBytes + staticOverflowShare * (limits.totalBytes - cacheBytes),
+  });
   for (const bytes of kept.values()) freeBytes -= bytes;
   for (const request of requests) {
     const { demand, refusal: byShare } = request;

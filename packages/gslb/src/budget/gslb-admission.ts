@@ -92,8 +92,11 @@ export class GslbAdmission {
     const addressesMax = Math.max(includedAddresses, heldPerHost(heldAddresses, addresses));
     const heldHosts = statusHosts(status);
     const hosts = servers.map(hostOf);
-    const held = servers.filter((_, at) => heldHosts.has(hosts[at]!));
-    const newHosts = held.length === servers.length ? [] : hosts.filter((host) => !heldHosts.has(host));
+    const addedHosts = hosts.filter((host) => !heldHosts.has(host));
+    const isRenamed = addedHosts.length > 0 && isReplacementFor(servers, status?.servers ?? []);
+    if (isRenamed) this.#peerOnly.release(addedHosts);
+    const newHosts = isRenamed ? [] : addedHosts;
+    const held = newHosts.length === 0 ? servers : servers.filter((_, at) => heldHosts.has(hosts[at]!));
     const estimate = this.#estimator(gslb, stored);
     const all = estimate(servers, addresses);
     const isAllHeld = newHosts.length === 0 && addresses.all <= addressesMax;
@@ -193,6 +196,15 @@ export function serversOf(
   { outcome }: ResolvedReference,
 ): readonly GslbServer[] {
   return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
+}
+
+/** Renamed hosts may need this much more memory, which covers a name that is about 10 characters longer. */
+const renameTolerance = 1.01;
+
+/** Whether hosts fit the room of the served ones. If they counted as new, a refused object could take that room first. */
+function isReplacementFor(servers: readonly GslbServer[], served: readonly GslbServer[]): boolean {
+  const bytesOf = (each: readonly GslbServer[]): number => gslbBytes(each, { all: 0, ipv6: 0 }, 0);
+  return servers.length <= served.length && bytesOf(servers) <= renameTolerance * bytesOf(served);
 }
 
 function hostOf({ host = "" }: GslbServer): string {

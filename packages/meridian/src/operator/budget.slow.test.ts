@@ -223,6 +223,29 @@ test("the room of a deleted DNSEndpoint that was served in part goes to the next
   assert.deepEqual([answer("old0"), answer("new499")], [[], ["192.0.2.9"]]);
 });
 
+test("renamed hosts keep their room at a full budget, and displace no static records", async () => {
+  const { cluster, settle, answer, setHosts, createRecords } = await open({
+    MERIDIAN_BUDGET_NAMESPACE_MIB: "3",
+  });
+  await setHosts("app", 59);
+  await createRecords("z", 900);
+  const servedCount = (prefix: string, count: number) =>
+    times(count, (index) => answer(`${prefix}${index}`)).filter(({ length }) => length > 0).length;
+  const recordCount = servedCount("z", 900);
+  assert.ok(recordCount > 600 && recordCount < 900, `${recordCount}`);
+  const rename = async (prefix: string, count: number) => {
+    const body = { spec: { rules: times(count, (index) => ({ host: `${prefix}${index}.${zone}` })) } };
+    await settle(cluster().client.patch(ingressType, ref("app"), { type: "merge", body }));
+    return servedCount(prefix, count);
+  };
+  assert.deepEqual(
+    [await rename("longer", 60), answer("app0"), servedCount("z", 900)],
+    [60, [], recordCount],
+  );
+  assert.equal(await rename("longer", 61), 60, "a further host is new");
+  assert.equal(await rename("a.".repeat(50), 60), 0, "and so are much costlier names");
+});
+
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
   const { cluster, setHosts, createRecords } = await open();
   await setHosts("app", 60);
