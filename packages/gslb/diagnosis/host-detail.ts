@@ -136,10 +136,16 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     return hint === undefined ? text : `${text}; ${hint}`;
   }
   const sources = cluster.staticSources(host).map((key) => {
-    const isRefused = published?.overBudget?.some(
-      (each) => each.kind === "DNSEndpoint" && each.limit !== "map" && objectKey(each) === key,
+    const refused = published?.overBudget?.filter(({ limit }) => limit !== "map") ?? [];
+    if (refused.some((each) => each.kind === "DNSEndpoint" && objectKey(each) === key))
+      return `${key} (which exceeds the memory budget, so they may not be served)`;
+    // Only one ignored object of each namespace is published.
+    const mayBeIgnored = refused.some(
+      ({ namespace, hasStaticRecords }) => hasStaticRecords === true && key.startsWith(`${namespace}/`),
     );
-    return isRefused ? `${key} (which exceeds the memory budget, so they may not be served)` : key;
+    return mayBeIgnored
+      ? `${key} (whose namespace exceeds the cache budget, so they may not be served)`
+      : key;
   });
   if (sources.length > 0)
     return `this name has static records in DNSEndpoint ${truncatedList(sources, gslbsMax)}`;

@@ -363,7 +363,7 @@ test("a Service that is ignored is not reported as missing until it is deleted",
 });
 
 test("status reports an error for ignored static records, whichever object of their namespace it names", async () => {
-  const { client, settle, answer, status, refused } = await open();
+  const { fleet, client, settle, answer, status, refused } = await open();
   const create = (name: string, count: number, labels: Record<string, string>) => {
     const endpoints = Array.from({ length: count }, (_, index) => ({
       dnsName: `${name}${index}.${zone}`,
@@ -380,6 +380,13 @@ test("status reports an error for ignored static records, whichever object of th
   assert.deepEqual(
     [answer("static0"), refused(), await status()],
     [[], ["DNSEndpoint other/foreign"], [undefined, ["OverBudget"]]],
+  );
+  const view = await fleet.complete(
+    readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: client() }]),
+  );
+  assert.match(
+    (await fleet.complete(view.host(`static0.${zone}`))).reason,
+    /DNSEndpoint other\/static \(whose namespace exceeds the cache budget/,
   );
 });
 
