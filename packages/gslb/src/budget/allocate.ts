@@ -29,6 +29,8 @@ export interface Demand {
   readonly deflatedBytes?: number;
   /** The served hosts' size without health checks. Set if those add to it, and `deflatedBytes` is not set. */
   readonly uncheckedBytes?: number;
+  /** Only for a zone: smaller grants that it can use, in ascending order. Each adds the hosts of one namespace of its peers. */
+  readonly partialBytes?: readonly number[];
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
   readonly replacedBytes?: number;
 }
@@ -56,7 +58,7 @@ export function dominantBytesOf({ totalBytes }: BudgetLimits, cacheBytes: number
   return 0.9 * (totalBytes - cacheBytes);
 }
 
-const kindOrder: readonly Demand["kind"][] = ["DNSEndpoint", "Zone", "Gslb"];
+const kindOrder: readonly Demand["kind"][] = ["Zone", "DNSEndpoint", "Gslb"];
 
 interface Request {
   readonly demand: Demand;
@@ -69,8 +71,9 @@ interface Request {
 /**
  * Divides the budget. The result does not depend on the order of the demands, so all replicas refuse the same objects.
  *
- * Served hosts come first, and then served static records. Other static records follow, because an older version may have
- * served them, then the new hosts of peers, and then local ones. Within a namespace, older objects come first. Between namespaces, the one that uses least does.
+ * Served hosts come first, and then served static records. The new hosts of peers follow, because refusing them splits the
+ * answers. Then come other static records, which an older version may have served, and new local hosts. Within a namespace,
+ * older objects come first. Between namespaces, the one that uses least does.
  *
  * @param cacheBytes the part of the total that the informer caches take
  */
@@ -159,15 +162,17 @@ export function sharesOf({ kind }: Demand, limits: BudgetLimits): BudgetLimits {
   return kind === "Zone" ? { ...limits, namespaceBytes: Infinity, objectBytes: Infinity } : limits;
 }
 
-/** A Gslb or zone gets all of its new hosts or none, so that one that is far too large does not take what is left. */
+/** A Gslb, or a namespace of the peers, gets all of its new hosts or none, so that one that is far too large does not take what is left. */
 function refusalFor(
-  { kind, bytes }: Demand,
+  { kind, bytes, partialBytes = [] }: Demand,
   heldBytes: number,
   rooms: readonly (readonly [limit: Refusal["limit"], freeBytes: number])[],
 ): Refusal | undefined {
   const [limit, freeBytes] = rooms.reduce((a, b) => (b[1] < a[1] ? b : a));
   if (bytes - heldBytes <= freeBytes) return undefined;
-  return { limit, grantedBytes: heldBytes + (kind === "DNSEndpoint" ? Math.max(0, freeBytes) : 0) };
+  const bytesMax = heldBytes + Math.max(0, freeBytes);
+  if (kind === "DNSEndpoint") return { limit, grantedBytes: bytesMax };
+  return { limit, grantedBytes: Math.max(heldBytes, partialBytes.findLast((each) => each <= bytesMax) ?? 0) };
 }
 
 /**

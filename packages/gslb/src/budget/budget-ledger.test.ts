@@ -256,7 +256,8 @@ test("a request gets what a new allocation would grant, whatever came before it"
           const heldBytes = isServed
             ? bytes
             : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
-          const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes } as const;
+          const parts = kind === "Zone" && { partialBytes: [1, 4, 20].filter((each) => each < bytes) };
+          const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes, ...parts } as const;
           const gainsServices = action === "grow" && kind === "Gslb" && heldBytes > 0;
           const demand = gainsServices
             ? { ...base, bytes: bytes + newBytes, heldBytes: heldBytes + newBytes, previousBytes: heldBytes }

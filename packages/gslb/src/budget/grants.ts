@@ -84,10 +84,11 @@ export class Grants {
 
 /** Served hosts that have been reduced can use any amount, and so can a DNSEndpoint. */
 function wantedBytesOf(
-  { kind, bytes, heldBytes, replacedBytes = 0 }: Demand,
+  { kind, bytes, heldBytes, replacedBytes = 0, partialBytes }: Demand,
   { limit, grantedBytes }: Refusal,
 ): number {
   if (grantedBytes < heldBytes) return -Infinity;
   if (limit !== "totalBytes") return Infinity;
-  return kind === "DNSEndpoint" ? -Infinity : bytes - heldBytes - replacedBytes;
+  if (kind === "DNSEndpoint") return -Infinity;
+  return (partialBytes?.find((each) => each > heldBytes) ?? bytes) - heldBytes - replacedBytes;
 }

@@ -1,5 +1,6 @@
 import type { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { hostBytes } from "../peers/view-cost.ts";
+import { truncatedList } from "../text/phrases.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
 
@@ -11,9 +12,20 @@ interface ZoneDemand {
   bytes: number;
   /** The part of `bytes` for the hosts that are stored. */
   heldBytes: number;
+  /** See `Demand.partialBytes`. Empty while all hosts fit. */
+  partialBytes: readonly number[];
 }
 
-/** Checks the hosts that only peers declare against the budget. A zone that exceeds it keeps the hosts that are stored. */
+/** The hosts of one namespace of the peers that are not stored yet. */
+interface NewHosts {
+  readonly namespace: string;
+  readonly hosts: readonly string[];
+  readonly bytes: number;
+}
+
+const listedNamespacesMax = 5;
+
+/** Checks the hosts that only peers declare against the budget. A zone that exceeds it keeps the hosts that are stored, and gets the new hosts of the namespaces that need least. */
 export class PeerOnlyAdmission {
   readonly #ledger: Ledger;
   readonly #cache: Pick<CacheBudget, "setPeerOnlyBytes"> | undefined;
@@ -27,23 +39,45 @@ export class PeerOnlyAdmission {
     this.#cache = cache;
   }
 
-  /** Records all peer-only hosts of a zone. @returns those that may be served, and why the others may not */
+  /**
+   * Records all peer-only hosts of a zone.
+   *
+   * @param namespaceOf the namespace of a host's Gslb at the peers, or `""` if they publish none
+   * @returns the hosts that may be served, and why the others may not
+   */
   admit(
     zone: string,
     hosts: ReadonlySet<string>,
+    namespaceOf: (host: string) => string,
   ): { readonly admitted: ReadonlySet<string>; readonly problem?: string } {
     const demand = this.#zoneDemand(zone);
     for (const [host, of] of this.#demandByHost)
       if (of === demand && !hosts.has(host)) this.#update(host, () => this.#demandByHost.delete(host));
     this.#assign(demand, hosts);
     this.#record();
-    const refused = hosts.size === 0 ? undefined : this.#ledger.request(demandOf(demand));
+    // Grouping thousands of new hosts takes time, so it is skipped while they all fit.
+    const fits = hosts.size === 0 || this.#ledger.request(demandOf(demand)) === undefined;
+    const groups = fits ? [] : this.#newHostsByNamespace(hosts, namespaceOf);
+    let sum = demand.heldBytes;
+    demand.partialBytes = groups.map(({ bytes }) => (sum += bytes));
+    const refused = fits ? undefined : this.#ledger.request(demandOf(demand));
     if (refused === undefined) return { admitted: hosts };
-    const kept = refused.grantedBytes > 0 ? [...hosts].filter((host) => this.#keyByStoredHost.has(host)) : [];
-    return {
-      admitted: new Set(kept),
-      problem: `${kept.length} of ${hosts.size} hosts that only peers declare are served: ${refused.message}`,
-    };
+    const { grantedBytes, message } = refused;
+    const count = demand.partialBytes.filter((bytes) => bytes <= grantedBytes).length;
+    const stored = grantedBytes > 0 ? [...hosts].filter((host) => this.#keyByStoredHost.has(host)) : [];
+    const admitted = new Set([...stored, ...groups.slice(0, count).flatMap((group) => group.hosts)]);
+    const served = `${admitted.size} of ${hosts.size} hosts that only peers declare are served`;
+    return { admitted, problem: `${served}: ${message}${refusedNamespacesText(groups.slice(count))}` };
+  }
+
+  /** The namespace that needs least comes first. */
+  #newHostsByNamespace(all: Iterable<string>, namespaceOf: (host: string) => string): readonly NewHosts[] {
+    const added = [...all].filter((host) => !this.#keyByStoredHost.has(host));
+    return Array.from(Map.groupBy(added, namespaceOf), ([namespace, hosts]) => ({
+      namespace,
+      hosts,
+      bytes: hosts.reduce((sum, host) => sum + hostBytes(host), 0),
+    })).sort((a, b) => a.bytes - b.bytes || (a.namespace < b.namespace ? -1 : 1));
   }
 
   /** Records further hosts of a zone, ahead of the next `admit`. */
@@ -78,7 +112,7 @@ export class PeerOnlyAdmission {
   }
 
   #zoneDemand(zone: string): ZoneDemand {
-    return this.#zones.getOrInsertComputed(zone, () => ({ zone, bytes: 0, heldBytes: 0 }));
+    return this.#zones.getOrInsertComputed(zone, () => ({ zone, bytes: 0, heldBytes: 0, partialBytes: [] }));
   }
 
   #assign(demand: ZoneDemand, hosts: Iterable<string>): void {
@@ -116,6 +150,13 @@ export class PeerOnlyAdmission {
   }
 }
 
-function demandOf({ zone, bytes, heldBytes }: ZoneDemand): Demand {
-  return { kind: "Zone", namespace: "", name: zone, since: "", bytes, heldBytes };
+function demandOf({ zone, bytes, heldBytes, partialBytes }: ZoneDemand): Demand {
+  return { kind: "Zone", namespace: "", name: zone, since: "", bytes, heldBytes, partialBytes };
+}
+
+function refusedNamespacesText(groups: readonly NewHosts[]): string {
+  const names = groups.flatMap(({ namespace }) => namespace || []).reverse();
+  return names.length === 0
+    ? ""
+    : `; namespaces of the refused hosts at the peers: ${truncatedList(names, listedNamespacesMax)}`;
 }

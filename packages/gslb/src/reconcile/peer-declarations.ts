@@ -7,6 +7,7 @@ import type { Peers } from "../peers/peers.ts";
 import type { PublishedPolicy } from "../policy/published-policy.ts";
 import { balancedHostProblem } from "../protocol/local-targets-name.ts";
 import { hasSafeguards, publishedSafeguards, unsupportedSetting } from "../protocol/policy-text.ts";
+import { publishedNamespace } from "../protocol/published-host.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { Steps } from "../tasks/steps.ts";
 import { truncatedList } from "../text/phrases.ts";
@@ -85,7 +86,7 @@ export class PeerDeclarations {
    * safeguards are those of the first peer that has any, because older versions publish none.
    */
   policies(zone: string): (host: string) => PublishedPolicy | undefined {
-    const sessions = this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
+    const sessions = this.#sortedSessions(zone);
     return (host) => {
       const views = sessions.map(({ declaredHosts }) => declaredHosts);
       const policy = views.map((view) => view.policy(host)).find((each) => each !== undefined);
@@ -94,6 +95,19 @@ export class PeerDeclarations {
       const { strategy, ...others } = policy ?? defaultPolicy;
       return { ...others, strategy: { ...strategy, ...publishedSafeguards(text) } };
     };
+  }
+
+  /** Looks up the namespace of a host's Gslb in the same way. It is `""` if no peer publishes one. */
+  namespaces(zone: string): (host: string) => string {
+    const sessions = this.#sortedSessions(zone);
+    return (host) =>
+      sessions
+        .map(({ declaredHosts }) => publishedNamespace(declaredHosts.policyText(host) ?? ""))
+        .find((namespace) => namespace !== undefined) ?? "";
+  }
+
+  #sortedSessions(zone: string): ReturnType<Peers["sessions"]> {
+    return this.#options.peers.sessions(zone).toSorted((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
   }
 
   /** The hosts that a peer may still declare, because it has neither been transferred since startup nor polled for them. */

@@ -329,7 +329,8 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   }
 
   #admit(zone: string, hosts: ReadonlySet<string>): ReadonlySet<string> {
-    const { admitted = hosts, problem } = this.#options.admission?.admit(zone, hosts) ?? {};
+    const namespaceOf = this.#declarations.namespaces(zone);
+    const { admitted = hosts, problem } = this.#options.admission?.admit(zone, hosts, namespaceOf) ?? {};
     this.#declarations.reportOverBudget(zone, problem);
     return admitted;
   }

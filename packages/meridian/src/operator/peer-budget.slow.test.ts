@@ -61,6 +61,37 @@ test("a peer's new hosts are refused past the budget, and its served hosts stay,
     assert.deepEqual([served(tag, "app"), refused(tag)], [labels("app", 100), []]);
 });
 
+test("a namespace whose hosts do not fit blocks no other namespace's, whether they are new or were local", async () => {
+  const { fleet, setHosts, served, restart } = await open({ eu2: "replica" });
+  const namespace = "small";
+  const create = async (tag: string, name: string) => {
+    const { client } = fleet.clusters.get(tag)!;
+    await fleet.complete(createBackend(client, name, true, namespace));
+    await fleet.complete(
+      createIngress(client, name, { namespace, targets: [tag === "eu" ? "192.0.2.1" : "192.0.2.2"] }),
+    );
+    await fleet.complete(createGslb(client, name, { namespace, strategy: { type: "roundRobin" } }));
+    await fleet.pass(20_000);
+  };
+  for (const tag of ["eu", "us"]) await create(tag, "moved");
+  await setHosts("us", "app", 200);
+  await create("us", "added");
+  const { client } = fleet.clusters.get("eu")!;
+  await fleet.complete(client.delete(gslbType, { namespace, name: "moved" }));
+  await fleet.pass(20_000);
+  for (const restarted of [undefined, "eu", "eu2"]) {
+    if (restarted !== undefined) await restart(restarted);
+    for (const tag of ["eu", "eu2"]) {
+      const answers = ["moved", "added"].map((name) => fleet.answer(tag, name));
+      assert.deepEqual([answers, served(tag, "app")], [["us", "us"], []]);
+    }
+  }
+  assert.match(
+    JSON.stringify(await fleet.complete(fleet.clusters.get("eu")!.client.list(eventType))),
+    /2 of 202 hosts that only peers declare are served: [^"]*refused hosts at the peers: demo"/,
+  );
+});
+
 test("refused hosts of a peer are reported in an event, in the status and by explain", async () => {
   const { fleet, setHosts } = await open();
   await setHosts("us", "app", 200);

@@ -2,15 +2,20 @@ import type { KubeClient } from "@meridian/controller";
 import { dnsKeysLabel, gslbType } from "@meridian/gslb";
 import { endpointSliceType, ingressType, namespaceType, secretType, serviceType } from "@meridian/kube";
 
-// The objects of a test application in the namespace `demo`. All of them have the application's name.
+// The objects of a test application, by default in the namespace `demo`. All of them have the application's name.
 
 type Annotations = Readonly<Record<string, string>>;
 
-const namespace = "demo";
+const demo = "demo";
 const ingressKind = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
 
 /** Creates a Service with one endpoint, and the namespace if it is missing. */
-export async function createBackend(client: KubeClient, name: string, ready = true): Promise<void> {
+export async function createBackend(
+  client: KubeClient,
+  name: string,
+  ready = true,
+  namespace: string = demo,
+): Promise<void> {
   const metadata = { namespace, name };
   await client.apply(
     namespaceType,
@@ -34,7 +39,7 @@ export async function createBackend(client: KubeClient, name: string, ready = tr
 
 export async function setBackendReady(client: KubeClient, name: string, ready: boolean): Promise<void> {
   const body = { endpoints: endpoints(ready) };
-  await client.patch(endpointSliceType, { namespace, name }, { type: "merge", body });
+  await client.patch(endpointSliceType, { namespace: demo, name }, { type: "merge", body });
 }
 
 function endpoints(ready: boolean) {
@@ -46,12 +51,13 @@ export async function createIngress(
   client: KubeClient,
   name: string,
   options: {
+    readonly namespace?: string;
     readonly service?: string;
     readonly annotations?: Annotations;
     readonly targets?: readonly string[];
   } = {},
 ): Promise<void> {
-  const { service = name, annotations = {}, targets } = options;
+  const { namespace = demo, service = name, annotations = {}, targets } = options;
   const backend = { service: { name: service, port: { number: 80 } } };
   const http = { paths: [{ path: "/", pathType: "Prefix", backend }] };
   const created = await client.create(ingressType, {
@@ -68,7 +74,11 @@ export async function createIngress(
 export async function createGslb(
   client: KubeClient,
   name: string,
-  { strategy, annotations = {} }: { readonly strategy: object; readonly annotations?: Annotations },
+  {
+    strategy,
+    annotations = {},
+    namespace = demo,
+  }: { readonly strategy: object; readonly annotations?: Annotations; readonly namespace?: string },
 ): Promise<void> {
   const gslb = {
     apiVersion: "k8gb.io/v1beta1",
