@@ -50,7 +50,7 @@ export interface Allocation {
 /** Served hosts may exceed the budget by this factor, as after it was lowered. Beyond it, the process would be killed. */
 export const heldCeiling = 1.2;
 
-/** Served static records may exceed the budget by this share, so that a little growth of served hosts displaces none. */
+/** Served static records may exceed what the caches leave of the total by this share, so that a little growth of served hosts displaces none. */
 const staticOverflowShare = 0.05;
 
 /** DNSEndpoints that take a namespace past this size come last, or they would block all new hosts. */
@@ -120,15 +120,15 @@ export function allocate(
   for (const bytes of kept.values()) freeBytes -= bytes;
   for (const request of requests) {
     const { demand, refusal: byShare } = request;
-    const heldBytes = kept.get(demand) ?? request.heldBytes;
-    const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - heldBytes;
+    const keptBytes = kept.get(demand) ?? request.heldBytes;
+    const wantedBytes = (byShare?.grantedBytes ?? demand.bytes) - keptBytes;
     const replacedBytes = byShare === undefined ? (demand.replacedBytes ?? 0) : 0;
     const fits = wantedBytes <= Math.max(0, freeBytes + replacedBytes);
     if (fits) freeBytes += replacedBytes;
     hasAllFitted &&= fits;
     if (hasAllFitted) beforeOverflow.add(demand);
-    const refusal = fits ? byShare : refusalFor(demand, heldBytes, [["totalBytes", freeBytes]]);
-    freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - heldBytes;
+    const refusal = fits ? byShare : refusalFor(demand, keptBytes, [["totalBytes", freeBytes]]);
+    freeBytes -= (refusal?.grantedBytes ?? demand.bytes) - keptBytes;
     if (refusal !== undefined) refusals.set(demand, refusal);
   }
   return { refusals, beforeOverflow };

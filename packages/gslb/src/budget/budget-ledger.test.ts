@@ -8,6 +8,7 @@ import { mebibyte, parseBudgetConfig } from "../config/budget-config.ts";
 import { EnvironmentReader } from "../config/environment-reader.ts";
 import { allocate, type Demand } from "./allocate.ts";
 import { BudgetLedger, manyRefusals } from "./budget-ledger.ts";
+import { PeerOnlyAdmission } from "./peer-only-admission.ts";
 
 /** The refusal of a Gslb of 203 MiB, while another namespace holds `otherMiB`. */
 function refusal(limitMiB: number, otherMiB: number, settings = {}): string | undefined {
@@ -296,6 +297,46 @@ test("storing what is served changes no grant, and new objects then displace no 
     }
   });
   await fc.assert(property, { seed: 1, numRuns: 500 });
+});
+
+const records = (namespace: string, name: string, bytes: number): Demand => ({
+  kind: "DNSEndpoint",
+  namespace,
+  name,
+  since: name,
+  bytes,
+  heldBytes: 0,
+});
+
+test("a namespace keeps no claim on the room of records that exceed its own limits", () => {
+  const { ledger } = countingLedger();
+  ledger.setServedStatic(new Map([["a", 1_000]]));
+  ledger.request(records("a", "merged", 1_000));
+  assert.deepEqual([...ledger.nextServedStatic()], [["a", 900]]);
+});
+
+test("a lower stored value applies while the total is exceeded without a refusal", () => {
+  const { ledger, gslb } = countingLedger();
+  ledger.record({ ...gslb(1, 1_040, "b"), heldBytes: 1_040 });
+  const grants = [500, 0].map((bytes) => {
+    ledger.setServedStatic(new Map([["a", bytes]]));
+    return ledger.request(records("a", "x", 500))?.grantedBytes;
+  });
+  assert.deepEqual(grants, [undefined, 460]);
+});
+
+test("in a refused zone, hosts that a local Gslb gives up get its room before a waiting Gslb", () => {
+  const limits = { totalBytes: 1e6, namespaceBytes: 1e6, objectBytes: 1e6 };
+  const ledger = new BudgetLedger(testApi({ types: [] }).runtime, limits);
+  const admission = new PeerOnlyAdmission(ledger, undefined);
+  const hosts = (namespace: string, length: number) =>
+    Array.from({ length }, (_, at) => `${namespace}.h${at}.test`);
+  const [oversized, leaving] = [hosts("large", 500), hosts("small", 40)];
+  const admit = (all: string[]) => admission.admit("test", new Set(all), (host) => host.split(".")[0]!);
+  assert.equal(admit(oversized).admitted.size, 0);
+  admission.add("test", leaving);
+  assert.equal(ledger.request({ ...records("waiting", "x", 9e5), kind: "Gslb" })?.limit, "total");
+  assert.deepEqual([...admit([...oversized, ...leaving]).admitted], leaving);
 });
 
 test("the largest namespace and object are reported against their limits, without refused objects and zones", () => {

@@ -112,7 +112,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     this.#wantedCacheBytes = wantedBytes;
     this.#grants = undefined;
     this.#cacheBytes = bytes;
-    if (this.#refused.size > 0 || this.#demanded.sum + bytes > this.#limits.totalBytes) this.#invalidate();
+    this.#invalidateIfFull();
   }
 
   /** Applies the stored value. Every replica uses that one, so that all refuse the same objects. */
@@ -120,18 +120,25 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (deepEqual([...stored], [...this.#servedStatic])) return;
     this.#servedStatic = stored;
     this.#grants = undefined;
-    if (this.#refused.size > 0) this.#invalidate();
+    this.#invalidateIfFull();
   }
 
   /** The value to store. Records that served hosts or the caches have displaced still count, so that they return first. */
   nextServedStatic(): ServedStatic {
-    const refused = new ByteTotals();
-    for (const [id, { object }] of this.#refused)
-      if (object.kind === "DNSEndpoint") refused.add(object.namespace, this.#refusedBytesOf(id));
+    const [byTotal, byShare] = [new ByteTotals(), new ByteTotals()];
+    for (const [
+      id,
+      {
+        object: { kind, namespace, limit },
+      },
+    ] of this.#refused)
+      if (kind === "DNSEndpoint")
+        (limit === "total" ? byTotal : byShare).add(namespace, this.#refusedBytesOf(id));
     const next = new Map<string, number>();
     for (const [namespace, demandedBytes] of this.#staticDemanded.byNamespace) {
-      const grantedBytes = demandedBytes - refused.of(namespace);
-      const earlierBytes = Math.min(demandedBytes, this.#servedStatic.get(namespace) ?? 0);
+      const allowedBytes = demandedBytes - byShare.of(namespace);
+      const grantedBytes = allowedBytes - byTotal.of(namespace);
+      const earlierBytes = Math.min(allowedBytes, this.#servedStatic.get(namespace) ?? 0);
       next.set(namespace, Math.max(grantedBytes, earlierBytes));
     }
     return next;
@@ -244,6 +251,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       used.of(demand.namespace) <= namespaceBytes &&
       used.sum + this.#cacheBytes <= totalBytes
     );
+  }
+
+  #invalidateIfFull(): void {
+    if (this.#refused.size > 0 || this.#demanded.sum > this.bytesForRecords) this.#invalidate();
   }
 
   /** Listeners are called later, because they may be in the middle of the change that caused theirs. */

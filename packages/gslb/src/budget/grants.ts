@@ -82,7 +82,7 @@ export class Grants {
   }
 }
 
-/** Served hosts that have been reduced can use any amount, and so can a DNSEndpoint. */
+/** Served hosts that have been reduced can use any amount, and so can a DNSEndpoint. A zone can use its next partial grant. */
 function wantedBytesOf(
   { kind, bytes, heldBytes, replacedBytes = 0, partialBytes }: Demand,
   { limit, grantedBytes }: Refusal,

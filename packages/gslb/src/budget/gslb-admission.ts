@@ -42,6 +42,8 @@ interface GslbRequest extends Requested {
   readonly stored?: () => readonly DnsEndpointRecord[] | undefined;
 }
 
+type Estimate = Pick<Demand, "bytes" | "deflatedBytes" | "uncheckedBytes">;
+
 /** Checks Gslbs against the budget. One that exceeds it keeps the hosts, and the number of addresses, in its status. */
 export class GslbAdmission {
   readonly #ledger: Pick<BudgetLedger, "record" | "request" | "release">;
@@ -83,7 +85,8 @@ export class GslbAdmission {
     return hasNewSets || counts.all !== before.all || counts.ipv6 !== before.ipv6;
   }
 
-  check({ gslb, resolved, status, stored }: GslbRequest): OverBudget | undefined {
+  check(request: GslbRequest): OverBudget | undefined {
+    const { gslb, resolved, status, stored } = request;
     const key = objectKey(gslb.metadata);
     const servers = serversOf({ status }, resolved);
     const heldAddresses = status?.loadBalancer?.exposedIps ?? [];
@@ -106,13 +109,8 @@ export class GslbAdmission {
         ? addresses
         : { all: addressesMax, ipv6: Math.min(addresses.ipv6, inStatus.ipv6) };
     const current = isAllHeld ? all : estimate(held, heldCounts);
-    const hasCostlierServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
-    const addsCheck = this.#runsChecks && heldCounts.all > 1 && hasNewCheck(gslb);
-    const estimatePrevious = addsCheck ? this.#estimator(withoutChecks(gslb), stored) : estimate;
-    const previousServers = hasCostlierServices ? withLastServices(held, status) : held;
-    const reduced =
-      hasCostlierServices || addsCheck ? estimatePrevious(previousServers, heldCounts) : current;
-    const previous = reduced.bytes < current.bytes ? reduced : current;
+    const { addsServices, addsCheck, before = current } = this.#additions(request, held, heldCounts);
+    const previous = before.bytes < current.bytes ? before : current;
     const demand = {
       ...identityOf(gslb),
       ...previous,
@@ -131,7 +129,7 @@ export class GslbAdmission {
     const kept = refused.grantedBytes > 0 ? held : [];
     const keptHosts = new Set(kept.map(hostOf));
     const isReverted = kept.length > 0 && previous !== current && refused.grantedBytes < current.bytes;
-    const keepsLastServices = isReverted && hasCostlierServices;
+    const keepsLastServices = isReverted && addsServices;
     const skipsChecks =
       (isReverted && addsCheck) || (kept.length > 0 && refused.grantedBytes < previous.bytes);
     const servicesText = keepsLastServices ? ", with their last Services" : "";
@@ -168,14 +166,28 @@ export class GslbAdmission {
     this.#ledger.release("Gslb", key);
   }
 
+  /** What was added to the served hosts since the status was written, and their estimate without it. */
+  #additions(
+    { gslb, status, stored }: GslbRequest,
+    held: readonly GslbServer[],
+    addresses: AddressCounts,
+  ): { readonly addsServices: boolean; readonly addsCheck: boolean; readonly before?: Estimate } {
+    const addsServices = servicesBytes(held) > servicesBytes(status?.servers ?? []);
+    const addsCheck = this.#runsChecks && addresses.all > 1 && hasNewCheck(gslb);
+    if (!addsServices && !addsCheck) return { addsServices, addsCheck };
+    const estimate = this.#estimator(addsCheck ? withoutChecks(gslb) : gslb, stored);
+    return {
+      addsServices,
+      addsCheck,
+      before: estimate(addsServices ? withLastServices(held, status) : held, addresses),
+    };
+  }
+
   /** Adds the Gslb's settings to `gslbBytes`, which includes the check of one address per host. */
   #estimator(
     gslb: Gslb,
     stored?: GslbRequest["stored"],
-  ): (
-    servers: readonly GslbServer[],
-    addresses: AddressCounts,
-  ) => Pick<Demand, "bytes" | "deflatedBytes" | "uncheckedBytes"> {
+  ): (servers: readonly GslbServer[], addresses: AddressCounts) => Estimate {
     const perHost = policyBytes(gslb, stored);
     const keptBytes = keptRecordBytes(gslb, stored);
     const perAddress = this.#runsChecks ? checkBytes(gslb) : 0;
@@ -198,13 +210,19 @@ export function serversOf(
   return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
 }
 
-/** Renamed hosts may need this much more memory, which covers a name that is about 10 characters longer. */
-const renameTolerance = 1.01;
+/** In a rename, all names up to this length count the same. A tolerance in percent would add up over many edits. */
+const ordinaryNameLength = 64;
 
 /** Whether hosts fit the room of the served ones. If they counted as new, a refused object could take that room first. */
 function isReplacementFor(servers: readonly GslbServer[], served: readonly GslbServer[]): boolean {
-  const bytesOf = (each: readonly GslbServer[]): number => gslbBytes(each, { all: 0, ipv6: 0 }, 0);
-  return servers.length <= served.length && bytesOf(servers) <= renameTolerance * bytesOf(served);
+  const bytesOf = (each: readonly GslbServer[]): number => {
+    const padded = each.map((server) => ({
+      ...server,
+      host: (server.host ?? "").padEnd(ordinaryNameLength),
+    }));
+    return gslbBytes(padded, { all: 0, ipv6: 0 }, 0);
+  };
+  return servers.length <= served.length && bytesOf(servers) <= bytesOf(served);
 }
 
 function hostOf({ host = "" }: GslbServer): string {

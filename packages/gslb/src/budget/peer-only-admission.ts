@@ -56,11 +56,14 @@ export class PeerOnlyAdmission {
     this.#assign(demand, hosts);
     this.#record();
     // Grouping thousands of new hosts takes time, so it is skipped while they all fit.
-    const fits = hosts.size === 0 || this.#ledger.request(demandOf(demand)) === undefined;
-    const groups = fits ? [] : this.#newHostsByNamespace(hosts, namespaceOf);
+    if (hosts.size === 0 || this.#ledger.request(demandOf(demand)) === undefined) {
+      demand.partialBytes = [];
+      return { admitted: hosts };
+    }
+    const groups = this.#newHostsByNamespace(hosts, namespaceOf);
     let sum = demand.heldBytes;
     demand.partialBytes = groups.map(({ bytes }) => (sum += bytes));
-    const refused = fits ? undefined : this.#ledger.request(demandOf(demand));
+    const refused = this.#ledger.request(demandOf(demand));
     if (refused === undefined) return { admitted: hosts };
     const { grantedBytes, message } = refused;
     const count = demand.partialBytes.filter((bytes) => bytes <= grantedBytes).length;
@@ -83,7 +86,14 @@ export class PeerOnlyAdmission {
   /** Records further hosts of a zone, ahead of the next `admit`. */
   add(zone: string, hosts: readonly string[]): void {
     if (hosts.length === 0) return;
-    this.#assign(this.#zoneDemand(zone), hosts);
+    const demand = this.#zoneDemand(zone);
+    const bytesBefore = demand.bytes;
+    this.#assign(demand, hosts);
+    // In a refused zone, they get their room ahead of the other new hosts.
+    if (demand.partialBytes.length > 0 && demand.bytes > bytesBefore) {
+      const grants = [demand.heldBytes, ...demand.partialBytes.filter((bytes) => bytes > demand.heldBytes)];
+      demand.partialBytes = grants.map((bytes) => bytes + demand.bytes - bytesBefore);
+    }
     this.#record();
   }
 

@@ -8,7 +8,7 @@ import { parseJson } from "../resources/stored-json.ts";
  */
 export type ServedStatic = ReadonlyMap<string, number>;
 
-const key = "servedStaticBytes.json";
+export const servedStaticKey = "servedStaticBytes.json";
 /** Takes at most about 80 kB of the ConfigMap. */
 const namespacesMax = 1_000;
 const schema = v.array(v.tuple([v.string(), v.pipe(v.number(), v.minValue(0))]));
@@ -16,11 +16,11 @@ const schema = v.array(v.tuple([v.string(), v.pipe(v.number(), v.minValue(0))]))
 /** The ConfigMap data for the namespaces that have most. */
 export function servedStaticData(served: ServedStatic): Readonly<Record<string, string>> {
   const largest = [...served].sort(([a, aBytes], [b, bBytes]) => bBytes - aBytes || (a < b ? -1 : 1));
-  return { [key]: JSON.stringify(largest.slice(0, namespacesMax)) };
+  return { [servedStaticKey]: JSON.stringify(largest.slice(0, namespacesMax)) };
 }
 
 /** `undefined` if the ConfigMap has no valid value, as after an older version has written it. */
 export function parseServedStatic({ data }: Pick<ConfigMap, "data">): ServedStatic | undefined {
-  const entries = parseJson(data?.[key] ?? "", schema);
+  const entries = parseJson(data?.[servedStaticKey] ?? "", schema);
   return entries && new Map(entries);
 }

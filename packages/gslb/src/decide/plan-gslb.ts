@@ -225,7 +225,7 @@ export function complexityProblem(plan: GslbPlan | undefined): string | undefine
 
 /**
  * Drops obsolete conditions: `GeoReady` once the strategy is not `geoip`, `PeersCarry` once all peers have answered and
- * none reports its hosts, `Diverted` once no answer is diverted, and `HealthChecksPassing` once nothing is checked.
+ * none reports its hosts, `Diverted` once no answer is diverted, and `HealthChecksPassing` once there is no check.
  */
 function keptConditions(
   { gslb }: GslbSnapshot,
@@ -241,7 +241,7 @@ function keptConditions(
   const isKept = new Map([
     ["GeoReady", hasGeo],
     ["PeersCarry", mayReport],
-    ["HealthChecksPassing", hosts.some(({ check }) => check !== undefined)],
+    ["HealthChecksPassing", outcomes.some(({ type }) => type === "HealthChecksPassing")],
     [
       "Diverted",
       outcomes.some(({ type }) => type === "Diverted") ||

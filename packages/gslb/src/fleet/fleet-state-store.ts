@@ -8,7 +8,7 @@ import {
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { BudgetLedger } from "../budget/budget-ledger.ts";
-import { parseServedStatic, servedStaticData } from "../budget/served-static.ts";
+import { parseServedStatic, servedStaticData, servedStaticKey } from "../budget/served-static.ts";
 import type { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { ClusterReport } from "../protocol/cluster-report.ts";
@@ -184,9 +184,13 @@ export class FleetStateStore {
     const desired = { ...persisted, data: { ...persisted.data, ...clusterStateData(described) } };
     const isIntact = this.#observed === undefined || deepEqual(this.#observed, this.#accepted);
     if (isIntact && deepEqual(desired.data, this.#stored)) return;
-    // A change in the persisted part is never rate limited, because a restart needs it.
-    const { [clusterStateKey]: _published, ...persistedBefore } = this.#stored ?? {};
-    if (deepEqual(persisted.data, persistedBefore) && !this.#tokens.take()) return;
+    // A change in the membership or the drains is never rate limited, because a restart needs it.
+    const {
+      [clusterStateKey]: _published,
+      [servedStaticKey]: _served,
+      ...membershipBefore
+    } = this.#stored ?? {};
+    if (deepEqual(membership.data, membershipBefore) && !this.#tokens.take()) return;
     // A write that fails may still have been applied.
     this.#stored = this.#observed = undefined;
     const write = (object: ConfigMap) => createOrUpdate(client, configMapType, { desired: object, signal });

@@ -102,6 +102,7 @@ export class PeerDeclarations {
     const sessions = this.#sortedSessions(zone);
     return (host) =>
       sessions
+        .values()
         .map(({ declaredHosts }) => publishedNamespace(declaredHosts.policyText(host) ?? ""))
         .find((namespace) => namespace !== undefined) ?? "";
   }

@@ -243,7 +243,7 @@ test("renamed hosts keep their room at a full budget, and displace no static rec
     [60, [], recordCount],
   );
   assert.equal(await rename("longer", 61), 60, "a further host is new");
-  assert.equal(await rename("a.".repeat(50), 60), 0, "and so are much costlier names");
+  assert.equal(await rename("a.longer", 60), 0, "and so are names with more labels");
 });
 
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
@@ -519,7 +519,7 @@ test("hosts whose Ingress is too complex follow a proxy that has a load balancer
   assert.deepEqual(answer("app"), ["192.0.2.1"]);
 });
 
-test("a new health check is refused before a running one stops, also after a restart", async () => {
+test("a new health check is refused before a running one stops, also after its Ingress was recreated or a restart", async () => {
   const { fleet, cluster, settle, createApp, accepted, refused, setHosts } = await open({
     MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
     MERIDIAN_HEALTH_CHECK_NETWORKS: "192.0.2.0/24",
@@ -537,6 +537,17 @@ test("a new health check is refused before a running one stops, also after a res
   await annotate("newer", { "meridian/health-check": "http" });
   assert.deepEqual(refused(), []);
   await annotate("app", { "meridian/health-check": "http" });
+  const { client } = cluster();
+  const { spec } = await fleet.complete(client.get(ingressType, ref("newer")));
+  await settle(client.delete(ingressType, ref("newer")));
+  await settle(
+    client.create(ingressType, {
+      apiVersion: "networking.k8s.io/v1",
+      kind: "Ingress",
+      metadata: ref("newer"),
+      spec: spec!,
+    }),
+  );
   for (const isRestarted of [false, true]) {
     if (isRestarted) await settle((await fleet.restart("eu")).ready);
     assert.match((await accepted("app")).message, /^65 of 65 hosts are served, without health checks: /);

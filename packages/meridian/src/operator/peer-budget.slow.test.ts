@@ -66,7 +66,7 @@ test("a namespace whose hosts do not fit blocks no other namespace's, whether th
   const namespace = "small";
   const create = async (tag: string, name: string) => {
     const { client } = fleet.clusters.get(tag)!;
-    await fleet.complete(createBackend(client, name, true, namespace));
+    await fleet.complete(createBackend(client, name, { namespace }));
     await fleet.complete(
       createIngress(client, name, { namespace, targets: [tag === "eu" ? "192.0.2.1" : "192.0.2.2"] }),
     );

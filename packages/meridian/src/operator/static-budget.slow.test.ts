@@ -36,16 +36,18 @@ async function open() {
     );
   }
   return {
+    fleet,
     client,
     settle,
     restart: async () => settle((await fleet.restart("eu")).ready),
-    resize: (namespace: string, count: number) =>
+    resize: (namespace: string, count: number, settleMs?: number) =>
       settle(
         client().patch(
           dnsEndpointType,
           { namespace, name: "records" },
           { type: "merge", body: { spec: spec(namespace, count) } },
         ),
+        settleMs,
       ),
     served: () =>
       ["a", "b"].map(
@@ -72,6 +74,16 @@ test("records that are removed free their room, and those that are added displac
   const [a, b] = served();
   assert.equal(b, 900);
   assert.ok(a! > 200 && a! < 300, `${a}`);
+});
+
+test("records that keep changing do not bypass the write limit of the stored state", async () => {
+  const { fleet, client, resize } = await open();
+  const versions = new Set<unknown>();
+  for (let second = 0; second < 60; second += 1) {
+    await resize("a", 1 + (second % 7), 1_000);
+    versions.add((await fleet.complete(client().get(configMapType, fleetState))).metadata.resourceVersion);
+  }
+  assert.ok(versions.size <= 17, `${versions.size} writes`);
 });
 
 test("the same records stay served after the stored state was deleted or damaged", async () => {

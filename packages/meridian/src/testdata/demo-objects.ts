@@ -13,8 +13,7 @@ const ingressKind = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
 export async function createBackend(
   client: KubeClient,
   name: string,
-  ready = true,
-  namespace: string = demo,
+  { ready = true, namespace = demo }: { readonly ready?: boolean; readonly namespace?: string } = {},
 ): Promise<void> {
   const metadata = { namespace, name };
   await client.apply(

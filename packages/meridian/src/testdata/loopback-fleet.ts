@@ -66,7 +66,7 @@ export class LoopbackFleet implements AsyncDisposable {
   ): Promise<void> {
     const { client } = this.clusters.get(tag)!;
     const { name, strategy, targets, ready = true } = app;
-    await createBackend(client, name, ready);
+    await createBackend(client, name, { ready });
     await createIngress(client, name, { targets });
     await createGslb(client, name, { strategy });
   }

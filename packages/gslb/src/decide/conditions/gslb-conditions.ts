@@ -25,7 +25,7 @@ import { answersAgree } from "./answers-agree.ts";
 import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 import { diverted } from "./diverted.ts";
 import { geoReady } from "./geo-ready.ts";
-import { failingText, healthChecksPassing } from "./health-check-conditions.ts";
+import { failingText, healthChecksPassing, pausedHealthCheck } from "./health-check-conditions.ts";
 import { peersEnforcePolicy } from "./peers-enforce-policy.ts";
 import { policiesAgree, type PolicyDifference } from "./policies-agree.ts";
 import { programmed } from "./programmed.ts";
@@ -64,7 +64,7 @@ const conditions: readonly ((
   resolvedRefs,
   programmed,
   healthy,
-  ({ hosts }) => healthChecksPassing(hosts),
+  ({ hosts, snapshot }) => healthChecksPassing(hosts) ?? pausedHealthCheck(snapshot),
   peersReachable,
   peersHaveGslb,
   ({ policy, hosts, snapshot }) => geoReady(policy, hosts, snapshot),

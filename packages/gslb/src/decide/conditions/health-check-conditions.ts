@@ -1,3 +1,4 @@
+import { findCondition } from "@meridian/kube";
 import { healthCheckAnnotations } from "../../resources/gslb-annotations.ts";
 import { listed, truncatedList } from "../../text/phrases.ts";
 import { joinMessages } from "../../text/short-text.ts";
@@ -5,6 +6,7 @@ import { isProbed, outsideVerdictText } from "../health/check-text.ts";
 import { failingAddresses, type CheckedAddress } from "../health/health-check-plan.ts";
 import { isVote } from "../health/outside-verdicts.ts";
 import { checkText } from "../health/health-check-settings.ts";
+import type { GslbSnapshot } from "../gslb-snapshot.ts";
 import type { HostPlan } from "../host-plan.ts";
 import { messagePartsMax, outcome, satisfied, type ConditionOutcome } from "./condition-types.ts";
 
@@ -62,6 +64,14 @@ export function healthChecksPassing(hosts: readonly HostPlan[]): ConditionOutcom
       ? ""
       : `; ${inClusterText(internal)}; to test it, set ${healthCheckAnnotations.fromOutside}: "true"`;
   return satisfied("HealthChecksPassing", `no address fails the ${checkText(settings)}${note}`);
+}
+
+/** Keeps the condition while the referenced object is missing. Without it, the memory budget would take the check for a new one. */
+export function pausedHealthCheck({ gslb, reference }: GslbSnapshot): ConditionOutcome | undefined {
+  const isGone = reference.kind === "failed" && reference.gone;
+  if (!isGone || gslb.metadata.annotations?.[healthCheckAnnotations.protocol] === undefined) return undefined;
+  if (findCondition(gslb.status?.conditions, "HealthChecksPassing") === undefined) return undefined;
+  return satisfied("HealthChecksPassing", "no address is checked while the referenced object is missing");
 }
 
 function disabledProblem(
