@@ -145,11 +145,8 @@ function keptStaticBytes(
   for (const { demand, refusal } of requests) {
     if (demand.kind !== "DNSEndpoint") continue;
     const servedBytes = Math.min(servedStatic.get(demand.namespace) ?? 0, room.dominantBytes);
-    const bytes = Math.min(
-      refusal?.grantedBytes ?? demand.bytes,
-      servedBytes - totals.of(demand.namespace),
-      room.freeBytes - totals.sum,
-    );
+    const roomBytes = Math.min(servedBytes - totals.of(demand.namespace), room.freeBytes - totals.sum);
+    const bytes = Math.min(refusal?.grantedBytes ?? demand.bytes, Math.floor(roomBytes));
     if (bytes <= 0) continue;
     kept.set(demand, bytes);
     totals.add(demand.namespace, bytes);

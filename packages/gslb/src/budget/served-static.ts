@@ -15,7 +15,9 @@ const schema = v.array(v.tuple([v.string(), v.pipe(v.number(), v.minValue(0))]))
 
 /** The ConfigMap data for the namespaces that have most. */
 export function servedStaticData(served: ServedStatic): Readonly<Record<string, string>> {
-  const largest = [...served].sort(([a, aBytes], [b, bBytes]) => bBytes - aBytes || (a < b ? -1 : 1));
+  const largest = [...served]
+    .filter(([, bytes]) => bytes > 0)
+    .sort(([a, aBytes], [b, bBytes]) => bBytes - aBytes || (a < b ? -1 : 1));
   return { [servedStaticKey]: JSON.stringify(largest.slice(0, namespacesMax)) };
 }
 
