@@ -266,7 +266,11 @@ const gslbConditions: readonly Condition[] = [
     about:
       "Whether this cluster's addresses pass the Gslb's [active health check](../health-checks.md). Absent if it has none.",
     reasons: [
-      ["HealthChecksPassing", "True", "No address is failing. Some may have no verdict yet."],
+      [
+        "HealthChecksPassing",
+        "True",
+        "No address is failing. Some may have no verdict yet, and none is checked while the referenced object is missing.",
+      ],
       [
         "HealthCheckFailing",
         "False",

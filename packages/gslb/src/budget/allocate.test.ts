@@ -64,10 +64,19 @@ test("served static records come before new ones, even those of a namespace that
   assert.deepEqual(grants(demands, 0), [40, 10, 50]);
   assert.deepEqual(grants(demands, 70), [40, 30, 30]);
   assert.deepEqual(grants(demands, 60), [40, 20, 40], "records that were added since are new");
-  assert.deepEqual(grants([...demands, gslb("c/x", 50, 50)], 70), [40, 15, 0, 50], "served hosts come first");
-  assert.deepEqual(grants([...demands, gslb("c/x", 35, 35)], 70), [40, 30, 0, 35], "they may grow a little");
+  assert.deepEqual(grants([...demands, gslb("c/x", 50, 50)], 70), [40, 13, 0, 50], "served hosts come first");
+  assert.deepEqual(grants([...demands, gslb("c/x", 31, 31)], 70), [40, 30, 0, 31], "they may grow a little");
   const dominant = [endpoint("a/x", 40), endpoint("a/y", 40), gslb("b/x", 5)];
   assert.deepEqual(grants(dominant, 70, 30), [40, 25, 5], "one namespace cannot block all new hosts");
+});
+
+test("challenges have a reserve beyond all limits, which one namespace cannot use up", () => {
+  const challenge = (key: string, bytes: number) => ({ ...endpoint(key, bytes), isChallenge: true });
+  const flood = [challenge("b/x", 0.5), challenge("b/y", 0.5)];
+  assert.deepEqual(refused(gslb("a/x", 110, 110), ...flood, challenge("a/y", 0.25), endpoint("c/x", 0.25)), [
+    "b/y totalBytes 0",
+    "c/x totalBytes 0",
+  ]);
 });
 
 test("the namespace that uses most is refused first, even if its objects are older", () => {

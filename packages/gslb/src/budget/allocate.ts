@@ -29,6 +29,8 @@ export interface Demand {
   readonly deflatedBytes?: number;
   /** The served hosts' size without health checks. Set if those add to it, and `deflatedBytes` is not set. */
   readonly uncheckedBytes?: number;
+  /** Set for a small DNSEndpoint that has only ACME challenges. */
+  readonly isChallenge?: boolean;
   /** Only for a zone: smaller grants that it can use, in ascending order. Each adds the hosts of one namespace of its peers. */
   readonly partialBytes?: readonly number[];
   /** The memory that is freed if this Gslb is admitted, because it takes over stored hosts that only peers declared. */
@@ -51,7 +53,9 @@ export interface Allocation {
 export const heldCeiling = 1.2;
 
 /** Served static records may exceed what the caches leave of the total by this share, so that a little growth of served hosts displaces none. */
-const staticOverflowShare = 0.05;
+const staticOverflowShare = 0.03;
+/** ACME challenges get this share of the total in addition, so that a full budget blocks no certificate renewal. */
+const challengeShare = 0.01;
 
 /** DNSEndpoints that take a namespace past this size come last, or they would block all new hosts. */
 export function dominantBytesOf({ totalBytes }: BudgetLimits, cacheBytes: number): number {
@@ -73,7 +77,8 @@ interface Request {
  *
  * Served hosts come first, and then served static records. The new hosts of peers follow, because refusing them splits the
  * answers. Then come other static records, which an older version may have served, and new local hosts. Within a namespace,
- * older objects come first. Between namespaces, the one that uses least does.
+ * older objects come first. Between namespaces, the one that uses least does. Challenges that fit their
+ * reserve are granted outside this order.
  *
  * @param cacheBytes the part of the total that the informer caches take
  */
@@ -90,7 +95,8 @@ export function allocate(
   const used = sumByNamespace(demands, heldBytesOf);
   let freeBytes = limits.totalBytes - cacheBytes - [...used.values()].reduce((sum, bytes) => sum + bytes, 0);
 
-  const open = demands.filter((demand) => demand.bytes > heldBytesOf(demand));
+  const reserved = reservedChallenges(demands, challengeShare * limits.totalBytes);
+  const open = demands.filter((demand) => demand.bytes > heldBytesOf(demand) && !reserved.has(demand));
   const requests = open
     .sort((a, b) => byKind(a, b) || byAge(a, b))
     .map((demand): Request => {
@@ -134,6 +140,24 @@ export function allocate(
   return { refusals, beforeOverflow };
 }
 
+/** The challenges that fit their reserve. */
+function reservedChallenges(demands: readonly Demand[], reserveBytes: number): ReadonlySet<Demand> {
+  const challenges = demands.filter(({ isChallenge }) => isChallenge === true);
+  const reserved = new Set<Demand>();
+  let freeBytes = reserveBytes;
+  for (const demand of inFairOrder(challenges, ({ bytes }) => bytes)) {
+    freeBytes -= demand.bytes;
+    if (freeBytes < 0) break;
+    reserved.add(demand);
+  }
+  return reserved;
+}
+
+/** Whether a demand counts in `ServedStatic`. */
+export function isStatic({ kind, isChallenge = false }: Demand): boolean {
+  return kind === "DNSEndpoint" && !isChallenge;
+}
+
 /** The part of each DNSEndpoint that its namespace has served before, and that new objects therefore cannot take. */
 function keptStaticBytes(
   requests: readonly Request[],
@@ -143,7 +167,7 @@ function keptStaticBytes(
   const kept = new Map<Demand, number>();
   const totals = new ByteTotals();
   for (const { demand, refusal } of requests) {
-    if (demand.kind !== "DNSEndpoint") continue;
+    if (!isStatic(demand)) continue;
     const servedBytes = Math.min(servedStatic.get(demand.namespace) ?? 0, room.dominantBytes);
     const roomBytes = Math.min(servedBytes - totals.of(demand.namespace), room.freeBytes - totals.sum);
     const bytes = Math.min(refusal?.grantedBytes ?? demand.bytes, Math.floor(roomBytes));
@@ -186,7 +210,7 @@ function reducedHolders(demands: readonly Demand[], limits: BudgetLimits): Reado
     if (excessBytes <= 0) return;
     const savingOf = (demand: Demand): number => bytesOf(demand) - keptBytesOf(demand)!;
     const candidates = demands.filter((demand) => keptBytesOf(demand) !== undefined);
-    for (const demand of inEvictionOrder(candidates, savingOf)) {
+    for (const demand of inFairOrder(candidates, savingOf).toReversed()) {
       if (excessBytes <= 0) break;
       excessBytes -= savingOf(demand);
       reduced.set(demand, keptBytesOf(demand)!);
@@ -221,18 +245,15 @@ export function hasAdditions({ previousBytes, isRecovering = false }: Demand): b
   return previousBytes !== undefined && !isRecovering;
 }
 
-/** The newest objects of the namespaces that have most come first. */
-function inEvictionOrder(demands: readonly Demand[], bytesOf: (demand: Demand) => number): readonly Demand[] {
+/** The newest objects of the namespaces that have most bytes come last. */
+function inFairOrder(demands: readonly Demand[], bytesOf: (demand: Demand) => number): readonly Demand[] {
   const used = new Map<string, number>();
   const holders = demands.toSorted(byAge).map((demand) => {
     const level = (used.get(demand.namespace) ?? 0) + bytesOf(demand);
     used.set(demand.namespace, level);
     return { demand, level };
   });
-  return holders
-    .sort((a, b) => a.level - b.level)
-    .map(({ demand }) => demand)
-    .reverse();
+  return holders.sort((a, b) => a.level - b.level).map(({ demand }) => demand);
 }
 
 function sumByNamespace(

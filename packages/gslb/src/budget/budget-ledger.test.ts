@@ -258,7 +258,15 @@ test("a request gets what a new allocation would grant, whatever came before it"
             ? bytes
             : Math.min(action === "unserve" ? 0 : bytes, before?.heldBytes ?? 0);
           const parts = kind === "Zone" && { partialBytes: [1, 4, 20].filter((each) => each < bytes) };
-          const base = { kind, ...place, since: `${10 + at}`, bytes, heldBytes, ...parts } as const;
+          const base = {
+            kind,
+            ...place,
+            since: `${10 + at}`,
+            bytes,
+            heldBytes,
+            ...parts,
+            isChallenge: kind === "DNSEndpoint" && at < 7,
+          } as const;
           const gainsServices = action === "grow" && kind === "Gslb" && heldBytes > 0;
           const demand = gainsServices
             ? { ...base, bytes: bytes + newBytes, heldBytes: heldBytes + newBytes, previousBytes: heldBytes }
@@ -317,12 +325,28 @@ test("a namespace keeps no claim on the room of records that exceed its own limi
 
 test("a lower stored value applies while the total is exceeded without a refusal", () => {
   const { ledger, gslb } = countingLedger();
-  ledger.record({ ...gslb(1, 1_040, "b"), heldBytes: 1_040 });
+  ledger.record({ ...gslb(1, 1_010, "b"), heldBytes: 1_010 });
   const grants = [500, 0].map((bytes) => {
     ledger.setServedStatic(new Map([["a", bytes]]));
     return ledger.request(records("a", "x", 500))?.grantedBytes;
   });
-  assert.deepEqual(grants, [undefined, 460]);
+  assert.deepEqual(grants, [undefined, 490]);
+});
+
+test("a challenge that another namespace pushes out of the reserve counts towards its own limit", async () => {
+  const { ledger, gslb, simulation } = countingLedger();
+  const challenge = (namespace: string, bytes: number) => ({
+    ...records(namespace, "renewal", bytes),
+    isChallenge: true,
+  });
+  ledger.record({ ...gslb(1, 500), heldBytes: 500 });
+  assert.equal(ledger.request(challenge("tenant", 12)), undefined);
+  assert.equal(ledger.request(challenge("other", 10)), undefined);
+  await simulation.run({ untilMs: 1_000 });
+  assert.deepEqual(
+    ledger.reading.refused.map(({ namespace, limit }) => [namespace, limit]),
+    [["tenant", "namespace"]],
+  );
 });
 
 test("in a refused zone, hosts that a local Gslb gives up get its room before a waiting Gslb", () => {

@@ -9,6 +9,7 @@ import {
   dominantBytesOf,
   hasAdditions,
   heldCeiling,
+  isStatic,
   sharesOf,
   type BudgetLimits,
   type Demand,
@@ -35,6 +36,9 @@ const settleMs = { min: 50, perObject: 0.05 };
 /** With this many refused objects, further ones are refused without an allocation each. */
 export const manyRefusals = 100;
 
+/** Challenges have their own reserve, so the refusal of other DNSEndpoints implies nothing about them. */
+type BlockedKind = Demand["kind"] | "challenge";
+
 /** A refusal, and what its message was made from. */
 interface Described {
   readonly object: RefusedObject;
@@ -55,7 +59,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   readonly #changed = new Map<string, Pick<Demand, "kind" | "namespace" | "name">>();
   readonly #refused = new Map<string, Described>();
   /** By namespace and kind, the smallest addition for which the last allocation had no room at all. */
-  readonly #blocked = new Map<string, Partial<Record<Demand["kind"], Described>>>();
+  readonly #blocked = new Map<string, Partial<Record<BlockedKind, Described>>>();
   readonly #held = new ByteTotals();
   readonly #staticDemanded = new ByteTotals();
   #servedStatic: ServedStatic = new Map();
@@ -126,14 +130,9 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
   /** The value to store. Records that served hosts or the caches have displaced still count, so that they return first. */
   nextServedStatic(): ServedStatic {
     const [byTotal, byShare] = [new ByteTotals(), new ByteTotals()];
-    for (const [
-      id,
-      {
-        object: { kind, namespace, limit },
-      },
-    ] of this.#refused)
-      if (kind === "DNSEndpoint")
-        (limit === "total" ? byTotal : byShare).add(namespace, this.#refusedBytesOf(id));
+    for (const [id, { demand, limit }] of this.#refused)
+      if (isStatic(demand))
+        (limit === "totalBytes" ? byTotal : byShare).add(demand.namespace, this.#refusedBytesOf(id));
     const next = new Map<string, number>();
     for (const [namespace, demandedBytes] of this.#staticDemanded.byNamespace) {
       const allowedBytes = demandedBytes - byShare.of(namespace);
@@ -187,7 +186,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (demand.heldBytes > 0 && !this.#isBelowCeiling(demand)) return undefined;
     const own = this.#refused.get(idOf(demand.kind, objectKey(demand)));
     if (this.#grants !== undefined && deepEqual(own?.demand, demand)) return own;
-    const blocked = this.#blocked.get(demand.namespace)?.[demand.kind];
+    const blocked = this.#blocked.get(demand.namespace)?.[blockedKindOf(demand)];
     if (blocked === undefined || byAge(blocked.demand, demand) >= 0) return undefined;
     const sizeOf = blocked.limit === "objectBytes" ? ({ bytes }: Demand): number => bytes : newBytesOf;
     const freesMore = (demand.replacedBytes ?? 0) > (blocked.demand.replacedBytes ?? 0);
@@ -229,6 +228,16 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
     if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand, this.#demanded)))
       this.#invalidate();
+    // A challenge can push that of another namespace out of their reserve.
+    else if ((before?.isChallenge ?? demand?.isChallenge) === true && this.#exceedsAnyLimit())
+      this.#invalidate();
+  }
+
+  #exceedsAnyLimit(): boolean {
+    const { sum, byNamespace } = this.#demanded;
+    return (
+      sum > this.bytesForRecords || byNamespace.values().some((bytes) => bytes > this.#limits.namespaceBytes)
+    );
   }
 
   /** @returns whether the refusals of the last allocation still hold */
@@ -238,10 +247,11 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     return demand.heldBytes <= (before?.bytes ?? 0) || this.#fits(demand, this.#grants.bytes);
   }
 
-  #count({ kind, namespace, bytes, heldBytes }: Demand, sign: 1 | -1): void {
+  #count(demand: Demand, sign: 1 | -1): void {
+    const { namespace, bytes, heldBytes } = demand;
     this.#demanded.add(namespace, sign * bytes);
     this.#held.add(namespace, sign * heldBytes);
-    if (kind === "DNSEndpoint") this.#staticDemanded.add(namespace, sign * bytes);
+    if (isStatic(demand)) this.#staticDemanded.add(namespace, sign * bytes);
   }
 
   #fits(demand: Demand, used: ByteTotals): boolean {
@@ -297,12 +307,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       if (refusal === undefined) continue;
       const described = this.#refuse(id, demand, refusal);
       if (refusal.grantedBytes !== demand.heldBytes) continue;
-      const byKind = this.#blocked.getOrInsertComputed(demand.namespace, () => ({
-        [demand.kind]: described,
-      }));
-      const other = byKind[demand.kind]?.demand;
+      const byKind = this.#blocked.getOrInsertComputed(demand.namespace, () => ({}));
+      const other = byKind[blockedKindOf(demand)]?.demand;
       if (other === undefined || (newBytesOf(demand) - newBytesOf(other) || byAge(demand, other)) < 0)
-        byKind[demand.kind] = described;
+        byKind[blockedKindOf(demand)] = described;
     }
   }
 
@@ -358,7 +366,7 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
       } as const
     )[limit];
     const message =
-      `${kind} ${objectKey({ namespace, name })} needs about ${(bytes / mebibyte).toFixed(2)} MiB, and ${problem}; ` +
+      `${kind} ${objectKey({ namespace, name })} needs about ${Math.max(0.01, bytes / mebibyte).toFixed(2)} MiB, and ${problem}; ` +
       `remove names or addresses, or ${remedy}`;
     return { kind, namespace, name, limit: label, grantedBytes, message };
   }
@@ -366,6 +374,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
 
 function newBytesOf({ bytes, heldBytes }: Demand): number {
   return bytes - heldBytes;
+}
+
+function blockedKindOf({ kind, isChallenge = false }: Demand): BlockedKind {
+  return isChallenge ? "challenge" : kind;
 }
 
 function idOf(kind: Demand["kind"], key: string): string {

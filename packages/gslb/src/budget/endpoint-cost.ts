@@ -36,13 +36,8 @@ export function staticBytesOf(endpoint: DnsEndpoint): number {
 }
 
 /** The peak memory of one entry of a DNSEndpoint's `spec.endpoints`. */
-export function recordBytes({
-  dnsName,
-  recordType,
-  targets,
-  labels,
-  providerSpecific,
-}: DnsEndpointRecord): number {
+export function recordBytes(record: DnsEndpointRecord): number {
+  const { dnsName, recordType, targets, labels, providerSpecific } = record;
   const type = canonicalType(recordType ?? "A");
   const labelKeys = Object.keys(labels ?? {});
   const propertyCount = labelKeys.length + (providerSpecific?.length ?? 0);
@@ -55,19 +50,19 @@ export function recordBytes({
   // V8 stores numeric keys in an array with gaps.
   for (const key of labelKeys) if (/^\d+$/.test(key)) otherBytes += 1_024;
   // Every challenge value is kept with the result of its checks, even if it is refused. A real challenge has up to two.
-  if (
-    type === "TXT" &&
-    targets &&
-    targets.length > 2 &&
-    canonicalOwner(dnsName ?? "").startsWith(challengePrefix)
-  )
-    otherBytes += 400 * (targets.length - 2);
+  if (targets && targets.length > 2 && isChallengeRecord(record)) otherBytes += 400 * (targets.length - 2);
   return (
     1_400 +
     nameBytes(dnsName ?? "") +
     128 * (propertyCount + (targets?.length ?? 0)) +
     4 * dataBytes +
     otherBytes
+  );
+}
+
+export function isChallengeRecord({ dnsName, recordType }: DnsEndpointRecord): boolean {
+  return (
+    canonicalType(recordType ?? "A") === "TXT" && canonicalOwner(dnsName ?? "").startsWith(challengePrefix)
   );
 }
 

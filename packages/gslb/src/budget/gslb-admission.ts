@@ -11,6 +11,7 @@ import {
   exposedCounts,
   gslbBytes,
   includedAddresses,
+  paddedName,
   serviceBytes,
   servicesBytes,
   type AddressCounts,
@@ -210,15 +211,12 @@ export function serversOf(
   return outcome.kind === "resolved" ? outcome.servers : (status?.servers ?? []);
 }
 
-/** In a rename, all names up to this length count the same. A tolerance in percent would add up over many edits. */
-const ordinaryNameLength = 64;
-
 /** Whether hosts fit the room of the served ones. If they counted as new, a refused object could take that room first. */
 function isReplacementFor(servers: readonly GslbServer[], served: readonly GslbServer[]): boolean {
   const bytesOf = (each: readonly GslbServer[]): number => {
     const padded = each.map((server) => ({
       ...server,
-      host: (server.host ?? "").padEnd(ordinaryNameLength),
+      host: paddedName(server.host ?? ""),
     }));
     return gslbBytes(padded, { all: 0, ipv6: 0 }, 0);
   };

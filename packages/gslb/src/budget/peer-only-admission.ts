@@ -1,5 +1,6 @@
 import type { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { hostBytes } from "../peers/view-cost.ts";
+import { paddedName } from "../resources/record-cost.ts";
 import { truncatedList } from "../text/phrases.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger } from "./budget-ledger.ts";
@@ -79,7 +80,7 @@ export class PeerOnlyAdmission {
     return Array.from(Map.groupBy(added, namespaceOf), ([namespace, hosts]) => ({
       namespace,
       hosts,
-      bytes: hosts.reduce((sum, host) => sum + hostBytes(host), 0),
+      bytes: hosts.reduce((sum, host) => sum + bytesOf(host), 0),
     })).sort((a, b) => a.bytes - b.bytes || (a.namespace < b.namespace ? -1 : 1));
   }
 
@@ -111,7 +112,7 @@ export class PeerOnlyAdmission {
   /** The memory that is freed if a local Gslb takes these hosts over. */
   heldBytesOf(hosts: readonly string[]): number {
     const held = hosts.filter((host) => this.#demandByHost.has(host) && this.#keyByStoredHost.has(host));
-    return [...new Set(held)].reduce((sum, host) => sum + hostBytes(host), 0);
+    return [...new Set(held)].reduce((sum, host) => sum + bytesOf(host), 0);
   }
 
   /** Stops counting hosts that a local Gslb's demand covers. */
@@ -141,7 +142,7 @@ export class PeerOnlyAdmission {
   #count(host: string, sign: 1 | -1): void {
     const demand = this.#demandByHost.get(host);
     if (demand === undefined) return;
-    const bytes = sign * hostBytes(host);
+    const bytes = sign * bytesOf(host);
     demand.bytes += bytes;
     if (this.#keyByStoredHost.has(host)) demand.heldBytes += bytes;
   }
@@ -158,6 +159,10 @@ export class PeerOnlyAdmission {
     }
     this.#cache?.setPeerOnlyBytes(heldBytes);
   }
+}
+
+function bytesOf(host: string): number {
+  return hostBytes(paddedName(host));
 }
 
 function demandOf({ zone, bytes, heldBytes, partialBytes }: ZoneDemand): Demand {

@@ -79,6 +79,11 @@ export function nameBytes(name: string): number {
   return labelCount(name) * (34 + name.length);
 }
 
+/** Pads a name, so that its length alone does not make a renamed host cost more than the old one. */
+export function paddedName(name: string): string {
+  return name.padEnd(64);
+}
+
 /** Faster than `split`, which matters when thousands of hosts are counted in one step. */
 export function labelCount(name: string): number {
   let count = 1;

@@ -246,6 +246,29 @@ test("renamed hosts keep their room at a full budget, and displace no static rec
   assert.equal(await rename("a.longer", 60), 0, "and so are names with more labels");
 });
 
+test("a served host's ACME challenge is served at a full budget, beside many refused DNSEndpoints", async () => {
+  const { fleet, cluster, settle, answer, refused, createRecords } = await open();
+  await createRecords("z", 900);
+  const create = (name: string, record: object) =>
+    cluster().client.create(dnsEndpointType, {
+      apiVersion: "externaldns.k8s.io/v1alpha1",
+      kind: "DNSEndpoint",
+      metadata: { ...ref(name), labels: { "k8gb.io/dnstype": "local" } },
+      spec: { endpoints: [record] },
+    } as DnsEndpoint);
+  for (let at = 0; at < 110; at += 1)
+    await fleet.complete(
+      create(`r${at}`, { dnsName: `r${at}.${zone}`, recordType: "A", targets: ["192.0.2.9"] }),
+    );
+  await fleet.pass(5_000);
+  await settle(
+    create("renewal", { dnsName: `_acme-challenge.app.${zone}`, recordType: "TXT", targets: ["token"] }),
+  );
+  assert.deepEqual([answer("_acme-challenge.app"), refused().length], [['"token"'], 111]);
+  const events = JSON.stringify(await fleet.complete(cluster().client.list(seriesEventType)));
+  assert.doesNotMatch(events, /demo\/renewal needs/);
+});
+
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
   const { cluster, setHosts, createRecords } = await open();
   await setHosts("app", 60);

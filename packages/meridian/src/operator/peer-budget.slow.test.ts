@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMessage } from "@meridian/dns";
-import { gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
 import { eventType, findCondition, ingressType } from "@meridian/kube";
 import { createBackend, createGslb, createIngress } from "../testdata/demo-objects.ts";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
@@ -90,6 +90,32 @@ test("a namespace whose hosts do not fit blocks no other namespace's, whether th
     JSON.stringify(await fleet.complete(fleet.clusters.get("eu")!.client.list(eventType))),
     /2 of 202 hosts that only peers declare are served: [^"]*refused hosts at the peers: demo"/,
   );
+});
+
+test("hosts that a peer renames keep their room at a full budget", async () => {
+  const { fleet, setHosts, served, refused } = await open();
+  await setHosts("us", "app", 50);
+  const endpoints = labels("z", 500).map((label) => ({
+    dnsName: `${label}.${zone}`,
+    recordType: "A",
+    targets: ["192.0.2.1"],
+  }));
+  const metadata = { namespace: "demo", name: "z", labels: { "k8gb.io/dnstype": "local" } };
+  const records = {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata,
+    spec: { endpoints },
+  };
+  await fleet.complete(fleet.clusters.get("eu")!.client.create(dnsEndpointType, records));
+  await fleet.pass(20_000);
+  const rules = ["app", ...labels("longer", 50)].map((label) => ({ host: `${label}.${zone}` }));
+  const patch = { type: "merge", body: { spec: { rules } } } as const;
+  await fleet.complete(
+    fleet.clusters.get("us")!.client.patch(ingressType, { namespace: "demo", name: "app" }, patch),
+  );
+  await fleet.pass(20_000);
+  assert.deepEqual([served("eu", "longer"), refused("eu")], [labels("longer", 50), ["DNSEndpoint z"]]);
 });
 
 test("refused hosts of a peer are reported in an event, in the status and by explain", async () => {
