@@ -1,86 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, gslbType, readFleet, type DnsEndpoint, type Gslb } from "@meridian/gslb";
+import { dnsEndpointType, gslbType, type DnsEndpointRecord, type Gslb } from "@meridian/gslb";
 import {
-  badRequest,
   findCondition,
   ingressType,
-  internalError,
-  requestEntityTooLarge,
   seriesEventType,
   serviceType,
   type ResourceType,
   type Service,
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
-import { createBackend, createGslb, createIngress, setBackendReady } from "../testdata/demo-objects.ts";
-import { DrainTestFleet } from "../testdata/drain-fleet.ts";
-import { openSingleCluster } from "../testdata/single-cluster.ts";
-
-const zone = "cloud.example.com";
-const ref = (name: string) => ({ namespace: "demo", name });
-const times = <T>(length: number, item: (index: number) => T): T[] =>
-  Array.from({ length }, (_, index) => item(index));
-
-/** One cluster that serves `app`, with room for about 70 hosts. */
-async function open(budget: Record<string, string> = {}) {
-  const { fleet, cluster, settle, answer } = await openSingleCluster({
-    MERIDIAN_BUDGET_MIB: "2",
-    MERIDIAN_BUDGET_NAMESPACE_MIB: "1",
-    ...budget,
-  });
-  const createApp = async (name: string) => {
-    await createBackend(cluster().client, name);
-    await createIngress(cluster().client, name, { targets: ["192.0.2.1"] });
-    await createGslb(cluster().client, name, { strategy: { type: "roundRobin" } });
-  };
-  await settle(createApp("app"));
-  return {
-    fleet,
-    cluster,
-    settle,
-    createApp,
-    view: () =>
-      fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, [{ name: "eu", client: cluster().client }])),
-    answer,
-    accepted: async (name: string) =>
-      findCondition(
-        (await fleet.complete(cluster().client.get<Gslb>(gslbType, ref(name)))).status!.conditions,
-        "Accepted",
-      )!,
-    refused: () =>
-      cluster()
-        .operator.readings.budgets!.get("records")!
-        .refused.map(({ kind, name, limit }) => `${kind} ${name} ${limit}`),
-    /** Gives the Ingress of `name` more hosts, `<name>0` and so on. */
-    setHosts: (name: string, count: number) => {
-      const rules = [name, ...times(count, (index) => `${name}${index}`)].map((label) => ({
-        host: `${label}.${zone}`,
-      }));
-      const defaultBackend = { service: { name, port: { number: 80 } } };
-      const body = { spec: { defaultBackend, rules } };
-      return settle(cluster().client.patch(ingressType, ref(name), { type: "merge", body }));
-    },
-    createRecords: (name: string, count: number) =>
-      settle(
-        cluster().client.create<DnsEndpoint>(dnsEndpointType, {
-          apiVersion: "externaldns.k8s.io/v1alpha1",
-          kind: "DNSEndpoint",
-          metadata: { ...ref(name), labels: { "k8gb.io/dnstype": "local" } },
-          spec: {
-            endpoints: times(count, (index) => ({
-              dnsName: `${name}${index}.${zone}`,
-              recordType: "A",
-              targets: ["192.0.2.9"],
-            })),
-          },
-        }),
-      ),
-  };
-}
+import { openBudgetCluster, ref, times } from "../testdata/budget-cluster.ts";
+import { createBackend, createGslb, createStaticRecords, setBackendReady } from "../testdata/demo-objects.ts";
+import { zone } from "../testdata/simulated-cluster.ts";
 
 test("status counts the refused Gslbs, and their missing hosts are an error", async () => {
-  const { settle, createApp, setHosts, view } = await open();
+  const { settle, createApp, setHosts, view } = await openBudgetCluster();
   await setHosts("app", 70);
   for (const name of ["b", "c"]) await settle(createApp(name));
   const fleet = (await view()).fleet();
@@ -96,7 +31,7 @@ test("status counts the refused Gslbs, and their missing hosts are an error", as
 });
 
 test("a Gslb that grows past the budget keeps its hosts and follows their health, also after a restart", async () => {
-  const { fleet, cluster, settle, answer, accepted, refused, setHosts } = await open();
+  const { fleet, cluster, settle, answer, accepted, refused, setHosts } = await openBudgetCluster();
   await setHosts("app", 500);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await fleet.complete((await fleet.restart("eu")).ready);
@@ -116,7 +51,7 @@ test("a Gslb that grows past the budget keeps its hosts and follows their health
 });
 
 test("explain names the refused Gslbs for a name that a wildcard answers", async () => {
-  const { fleet, cluster, settle, createApp, setHosts, view } = await open();
+  const { fleet, cluster, settle, createApp, setHosts, view } = await openBudgetCluster();
   await settle(createApp("wild"));
   const defaultBackend = { service: { name: "wild", port: { number: 80 } } };
   const body = { spec: { defaultBackend, rules: [{ host: `*.${zone}` }] } };
@@ -131,7 +66,7 @@ test("explain names the refused Gslbs for a name that a wildcard answers", async
 });
 
 test("a Gslb's status counts its refused hosts until they fit", async () => {
-  const { fleet, cluster, setHosts } = await open();
+  const { fleet, cluster, setHosts } = await openBudgetCluster();
   for (const [count, refused] of [
     [500, 500],
     [10, undefined],
@@ -143,7 +78,7 @@ test("a Gslb's status counts its refused hosts until they fit", async () => {
 });
 
 test("a refused Gslb is admitted when another one makes room", async () => {
-  const { settle, createApp, answer, refused, setHosts } = await open();
+  const { settle, createApp, answer, refused, setHosts } = await openBudgetCluster();
   await setHosts("app", 60);
   await settle(createApp("late"));
   await setHosts("late", 30);
@@ -156,7 +91,7 @@ test("a refused Gslb is admitted when another one makes room", async () => {
 });
 
 test("a Gslb that is applied again during its grace period keeps its hosts at a full budget", async () => {
-  const { cluster, settle, createApp, answer, refused, setHosts } = await open({
+  const { cluster, settle, createApp, answer, refused, setHosts } = await openBudgetCluster({
     MERIDIAN_DELETION_GRACE_SECONDS: "1800",
   });
   await setHosts("app", 60);
@@ -172,7 +107,7 @@ test("a Gslb that is applied again during its grace period keeps its hosts at a 
 });
 
 test("more addresses cannot take served hosts past the budget", async () => {
-  const { cluster, settle, answer, accepted, setHosts } = await open();
+  const { cluster, settle, answer, accepted, setHosts } = await openBudgetCluster();
   await setHosts("app", 60);
   const addresses = [...times(200, (index) => `10.1.0.${index}`), "192.0.2.1"];
   const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": addresses.join() } } };
@@ -187,7 +122,9 @@ for (const [name, annotations] of [
   ["internal answers", { "meridian/internal-answers": "true" }],
 ] as const)
   test(`a Gslb over the budget with ${name} keeps an address that all clients can use`, async () => {
-    const { cluster, settle, answer, setHosts } = await open({ MERIDIAN_INTERNAL_NETWORKS: "10.0.0.0/8" });
+    const { cluster, settle, answer, setHosts } = await openBudgetCluster({
+      MERIDIAN_INTERNAL_NETWORKS: "10.0.0.0/8",
+    });
     const expose = (addresses: string) => {
       const metadata = { annotations: { ...annotations, "k8gb.io/exposed-ip-addresses": addresses } };
       return settle(cluster().client.patch(gslbType, ref("app"), { type: "merge", body: { metadata } }));
@@ -202,7 +139,7 @@ for (const [name, annotations] of [
   });
 
 test("DNSEndpoints are served oldest first up to the budget, and the same ones after a restart", async () => {
-  const { fleet, cluster, settle, answer, refused, createRecords } = await open();
+  const { fleet, cluster, settle, answer, refused, createRecords } = await openBudgetCluster();
   await createRecords("z", 400);
   await createRecords("a", 400);
   const servedCount = (name: string) => times(400, (index) => answer(`${name}${index}`)).flat().length;
@@ -216,7 +153,9 @@ test("DNSEndpoints are served oldest first up to the budget, and the same ones a
 });
 
 test("the room of a deleted DNSEndpoint that was served in part goes to the next one", async () => {
-  const { cluster, settle, answer, createRecords } = await open({ MERIDIAN_BUDGET_NAMESPACE_MIB: "2" });
+  const { cluster, settle, answer, createRecords } = await openBudgetCluster({
+    MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
+  });
   await createRecords("old", 1_500);
   await settle(cluster().client.delete(dnsEndpointType, ref("old")));
   await createRecords("new", 500);
@@ -224,7 +163,7 @@ test("the room of a deleted DNSEndpoint that was served in part goes to the next
 });
 
 test("renamed hosts keep their room at a full budget, and displace no static records", async () => {
-  const { cluster, settle, answer, setHosts, createRecords } = await open({
+  const { cluster, settle, answer, setHosts, createRecords } = await openBudgetCluster({
     MERIDIAN_BUDGET_NAMESPACE_MIB: "3",
   });
   await setHosts("app", 59);
@@ -247,15 +186,10 @@ test("renamed hosts keep their room at a full budget, and displace no static rec
 });
 
 test("a served host's ACME challenge is served at a full budget, beside many refused DNSEndpoints", async () => {
-  const { fleet, cluster, settle, answer, refused, createRecords } = await open();
+  const { fleet, cluster, settle, answer, refused, createRecords } = await openBudgetCluster();
   await createRecords("z", 900);
-  const create = (name: string, record: object) =>
-    cluster().client.create(dnsEndpointType, {
-      apiVersion: "externaldns.k8s.io/v1alpha1",
-      kind: "DNSEndpoint",
-      metadata: { ...ref(name), labels: { "k8gb.io/dnstype": "local" } },
-      spec: { endpoints: [record] },
-    } as DnsEndpoint);
+  const create = (name: string, record: DnsEndpointRecord) =>
+    createStaticRecords(cluster().client, name, { endpoints: [record] });
   for (let at = 0; at < 110; at += 1)
     await fleet.complete(
       create(`r${at}`, { dnsName: `r${at}.${zone}`, recordType: "A", targets: ["192.0.2.9"] }),
@@ -270,7 +204,7 @@ test("a served host's ACME challenge is served at a full budget, beside many ref
 });
 
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {
-  const { cluster, setHosts, createRecords } = await open();
+  const { cluster, setHosts, createRecords } = await openBudgetCluster();
   await setHosts("app", 60);
   const served = cluster().authority.zone(zone)!;
   const prepare = served.prepare.bind(served);
@@ -284,7 +218,7 @@ test("a DNSEndpoint is never granted the memory of hosts that were just admitted
 });
 
 test("explain names the DNSEndpoint that has a name, and status gives the remedy for a refused one", async () => {
-  const { fleet, view, createRecords } = await open();
+  const { fleet, view, createRecords } = await openBudgetCluster();
   await createRecords("z", 400);
   await createRecords("a", 400);
   const reader = await view();
@@ -298,143 +232,8 @@ test("explain names the DNSEndpoint that has a name, and status gives the remedy
   );
 });
 
-for (const error of [
-  requestEntityTooLarge("limit is 3145728"),
-  internalError("etcdserver: request is too large"),
-])
-  test(`a DNSEndpoint that fails with ${error.code} for its size is never reported as up to date`, async () => {
-    const { fleet, cluster, view, setHosts } = await open({
-      MERIDIAN_BUDGET_MIB: "50",
-      MERIDIAN_BUDGET_NAMESPACE_MIB: "50",
-    });
-    const { client } = cluster();
-    const [update, updateStatus] = [client.update.bind(client), client.updateStatus.bind(client)];
-    const reported: string[] = [];
-    Object.assign(client, {
-      update: (type: ResourceType, object: Gslb, options?: object) =>
-        type.kind === "DNSEndpoint" ? Promise.reject(error) : update(type, object, options),
-      updateStatus: (type: ResourceType, object: Gslb) => {
-        if (type.kind === "Gslb") {
-          const { status, message } = findCondition(object.status?.conditions, "Programmed")!;
-          reported.push(`${status} ${message.split("; ").at(-1)}`);
-        }
-        return updateStatus(type, object);
-      },
-    });
-    // So many hosts delay the next plan until after the first retry.
-    await setHosts("app", 2_000);
-    await fleet.pass(15_000);
-    assert.deepEqual(reported, ["False split the hosts across several Gslbs"]);
-    const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
-    assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
-  });
-
-test("a status that is too large is written with one address per host", async () => {
-  const { fleet, cluster, view, settle } = await open();
-  const { client } = cluster();
-  const [update, updateStatus] = [client.update.bind(client), client.updateStatus.bind(client)];
-  const refuse = () => Promise.reject(requestEntityTooLarge("limit is 3145728"));
-  Object.assign(client, {
-    update: (type: ResourceType, object: Gslb, options?: object) =>
-      type.kind === "DNSEndpoint" ? refuse() : update(type, object, options),
-    updateStatus: (type: ResourceType, object: Gslb) =>
-      Object.values(object.status?.healthyRecords ?? {}).flat().length > 1
-        ? refuse()
-        : updateStatus(type, object),
-  });
-  const body = { metadata: { annotations: { "k8gb.io/exposed-ip-addresses": "192.0.2.7,192.0.2.8" } } };
-  await settle(client.patch(gslbType, ref("app"), { type: "merge", body }));
-  const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref("app")));
-  assert.deepEqual(status?.healthyRecords, { [`app.${zone}`]: ["192.0.2.7"] });
-  const problem = (await view()).fleet().problems.find(({ reason }) => reason === "WriteRefused");
-  assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
-});
-
-for (const [kinds, reason] of [
-  [["Gslb"], "StatusTooLarge"],
-  [["Gslb", "DNSEndpoint"], "WriteRefused"],
-] as const)
-  test(`conditions and known hosts stay current while the ${kinds.join(" and ")} cannot hold all hosts`, async () => {
-    const { fleet, cluster, view, answer, setHosts } = await open();
-    const { client } = cluster();
-    const limited =
-      (write: typeof client.update) =>
-      (type: ResourceType, object: Gslb, options?: object): Promise<Gslb> =>
-        kinds.some((kind) => kind === type.kind) && JSON.stringify(object).includes("app20")
-          ? Promise.reject(internalError("etcdserver: request is too large"))
-          : write(type, object, options);
-    Object.assign(client, {
-      update: limited(client.update.bind(client)),
-      updateStatus: limited(client.updateStatus.bind(client)),
-    });
-    const stored = async () => {
-      await fleet.pass(35_000);
-      const { status } = await fleet.complete(client.get<Gslb>(gslbType, ref("app")));
-      const reasons = ["Programmed", "Healthy"].map(
-        (type) => findCondition(status!.conditions, type)!.reason,
-      );
-      return [...reasons, status!.serviceHealth];
-    };
-
-    await setHosts("app", 30);
-    assert.deepEqual(await stored(), [reason, "Healthy", { [`app.${zone}`]: "Healthy" }]);
-    assert.deepEqual(answer("app29"), answer("app"));
-    const problem = (await view()).fleet().problems.find((each) => each.reason === reason);
-    assert.equal(problem?.remedy, "Split the hosts across several Gslbs.");
-
-    await fleet.complete(setBackendReady(client, "app", false));
-    assert.deepEqual(await stored(), [reason, "Unhealthy", { [`app.${zone}`]: "Unhealthy" }]);
-
-    await setHosts("app", 1);
-    const both = { [`app.${zone}`]: "Unhealthy", [`app0.${zone}`]: "Unhealthy" };
-    assert.deepEqual(await stored(), ["Programmed", "Unhealthy", both]);
-  });
-
-test("the commands report no NXDOMAIN or difference for hosts that cannot be stored", async () => {
-  const fleet = await DrainTestFleet.open({ eu: "keyed", us: "keyed" });
-  const { client } = fleet.clusters.get("eu")!;
-  const update = client.update.bind(client);
-  Object.assign(client, {
-    update: (type: ResourceType, object: Gslb, options?: object) =>
-      object.metadata.namespace === "demo" && JSON.stringify(object).includes("app20")
-        ? Promise.reject(internalError("etcdserver: request is too large"))
-        : update(type, object, options),
-  });
-  const rules = ["app", ...times(30, (index) => `app${index}`)].map((label) => ({
-    host: `${label}.${zone}`,
-  }));
-  const body = { spec: { defaultBackend: { service: { name: "app", port: { number: 80 } } }, rules } };
-  await fleet.complete(client.patch(ingressType, ref("app"), { type: "merge", body }));
-  await fleet.pass(60_000);
-  assert.deepEqual([fleet.answers("app"), fleet.answers("app29")], [["eu+us"], ["eu"]]);
-  const sources = [...fleet.clusters].map(([name, cluster]) => ({ name, client: cluster.client }));
-  const view = await fleet.complete(readFleet(fleet.nodes.get("eu")!.runtime, sources));
-  assert.deepEqual(
-    view
-      .fleet()
-      .problems.map(({ reason }) => reason)
-      .sort(),
-    ["HostNotCarried", "WriteRefused"],
-  );
-  assert.doesNotMatch((await fleet.complete(view.host(`app29.${zone}`))).answer, /NXDOMAIN/);
-});
-
-test("a status that a policy rejects is reported by one event", async () => {
-  const { fleet, cluster, settle, answer } = await open();
-  const { client } = cluster();
-  Object.assign(client, { updateStatus: () => Promise.reject(badRequest("denied by policy")) });
-  await settle(setBackendReady(client, "app", false), 120_000);
-  assert.deepEqual(answer("app"), []);
-  const { items } = await fleet.complete(client.list(seriesEventType, { namespace: "demo" }));
-  const events = items.filter(({ reason }) => reason === "StatusRefused");
-  assert.deepEqual(
-    events.map(({ note, series }) => [note?.split("; ")[0], series]),
-    [["the API server rejected the status: denied by policy", undefined]],
-  );
-});
-
 test("served hosts keep their last Services if new ones would exceed the budget by far", async () => {
-  const { fleet, cluster, settle, answer, accepted, setHosts } = await open();
+  const { fleet, cluster, settle, answer, accepted, setHosts } = await openBudgetCluster();
   await setHosts("app", 50);
   const paths = times(100, (index) => ({
     path: `/${index}`,
@@ -460,7 +259,7 @@ for (const [name, pathCount, hostCount, reported] of [
   ["Ingress is too complex", 1_001, 1, /until it is simplified/],
 ] as const)
   test(`hosts whose ${name} still follow their proxy`, async () => {
-    const { fleet, cluster, settle, answer, setHosts } = await open();
+    const { fleet, cluster, settle, answer, setHosts } = await openBudgetCluster();
     const { client } = cluster();
     await settle(createBackend(client, "proxy"));
     const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
@@ -486,7 +285,7 @@ for (const [name, created] of [
   ["late", "during"],
 ] as const)
   test(`a host that was created ${created} an outage recovers with its proxy, although its Ingress became too complex`, async () => {
-    const { fleet, cluster, settle, answer, createApp } = await open();
+    const { fleet, cluster, settle, answer, createApp } = await openBudgetCluster();
     await settle(createBackend(cluster().client, "proxy"));
     const exposure = { spec: { externalIPs: ["192.0.2.1"], selector: { app: "proxy" } } };
     await settle(cluster().client.patch(serviceType, ref("proxy"), { type: "merge", body: exposure }));
@@ -506,7 +305,7 @@ for (const [name, created] of [
   });
 
 test("hosts whose Ingress is too complex follow a proxy that has a load balancer name", async () => {
-  const { cluster, settle, answer } = await open();
+  const { cluster, settle, answer } = await openBudgetCluster();
   const { client } = cluster();
   const patch = (type: ResourceType, name: string, body: object) =>
     settle(client.patch(type, ref(name), { type: "merge", body }));
@@ -543,7 +342,7 @@ test("hosts whose Ingress is too complex follow a proxy that has a load balancer
 });
 
 test("a new health check is refused before a running one stops, also after its Ingress was recreated or a restart", async () => {
-  const { fleet, cluster, settle, createApp, accepted, refused, setHosts } = await open({
+  const { fleet, cluster, settle, createApp, accepted, refused, setHosts } = await openBudgetCluster({
     MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
     MERIDIAN_HEALTH_CHECK_NETWORKS: "192.0.2.0/24",
   });
@@ -581,7 +380,7 @@ test("a new health check is refused before a running one stops, also after its I
 });
 
 test("served hosts are not checked if their health check would exceed the budget by far", async () => {
-  const { fleet, cluster, settle, answer, accepted, setHosts } = await open({
+  const { fleet, cluster, settle, answer, accepted, setHosts } = await openBudgetCluster({
     MERIDIAN_BUDGET_NAMESPACE_MIB: "2",
     MERIDIAN_HEALTH_CHECK_NETWORKS: "192.0.2.0/24",
   });

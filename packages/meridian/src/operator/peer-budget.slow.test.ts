@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMessage } from "@meridian/dns";
-import { dnsEndpointType, gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
+import { gslbType, readFleet, zoneDelegationType, type Gslb } from "@meridian/gslb";
 import { eventType, findCondition, ingressType } from "@meridian/kube";
-import { createBackend, createGslb, createIngress } from "../testdata/demo-objects.ts";
+import {
+  createBackend,
+  createGslb,
+  createIngress,
+  createStaticRecords,
+  numberedRecords,
+} from "../testdata/demo-objects.ts";
 import { DrainTestFleet, zone, type ClusterKind } from "../testdata/drain-fleet.ts";
 
 const labels = (name: string, count: number) =>
@@ -95,19 +101,8 @@ test("a namespace whose hosts do not fit blocks no other namespace's, whether th
 test("hosts that a peer renames keep their room at a full budget", async () => {
   const { fleet, setHosts, served, refused } = await open();
   await setHosts("us", "app", 50);
-  const endpoints = labels("z", 500).map((label) => ({
-    dnsName: `${label}.${zone}`,
-    recordType: "A",
-    targets: ["192.0.2.1"],
-  }));
-  const metadata = { namespace: "demo", name: "z", labels: { "k8gb.io/dnstype": "local" } };
-  const records = {
-    apiVersion: "externaldns.k8s.io/v1alpha1",
-    kind: "DNSEndpoint",
-    metadata,
-    spec: { endpoints },
-  };
-  await fleet.complete(fleet.clusters.get("eu")!.client.create(dnsEndpointType, records));
+  const endpoints = numberedRecords("z", 500);
+  await fleet.complete(createStaticRecords(fleet.clusters.get("eu")!.client, "z", { endpoints }));
   await fleet.pass(20_000);
   const rules = ["app", ...labels("longer", 50)].map((label) => ({ host: `${label}.${zone}` }));
   const patch = { type: "merge", body: { spec: { rules } } } as const;

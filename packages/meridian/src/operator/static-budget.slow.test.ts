@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dnsEndpointType, type DnsEndpoint } from "@meridian/gslb";
+import { dnsEndpointType } from "@meridian/gslb";
 import { configMapType, namespaceType } from "@meridian/kube";
-import { zone } from "../testdata/simulated-cluster.ts";
+import { createStaticRecords, numberedRecords } from "../testdata/demo-objects.ts";
 import { openSingleCluster } from "../testdata/single-cluster.ts";
 
 const fleetState = { namespace: "k8gb", name: "meridian-fleet-state" };
@@ -12,13 +12,6 @@ async function open() {
   const { fleet, client, settle, answer } = await openSingleCluster({ MERIDIAN_BUDGET_MIB: "2" });
   const labels = (namespace: string, length: number) =>
     Array.from({ length }, (_, at) => `${namespace}${at}`);
-  const spec = (namespace: string, count: number) => ({
-    endpoints: labels(namespace, count).map((label) => ({
-      dnsName: `${label}.${zone}`,
-      recordType: "A",
-      targets: ["192.0.2.9"],
-    })),
-  });
   for (const [namespace, count] of [
     ["a", 800],
     ["b", 600],
@@ -27,12 +20,7 @@ async function open() {
       client().create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace } }),
     );
     await settle(
-      client().create<DnsEndpoint>(dnsEndpointType, {
-        apiVersion: "externaldns.k8s.io/v1alpha1",
-        kind: "DNSEndpoint",
-        metadata: { namespace, name: "records", labels: { "k8gb.io/dnstype": "local" } },
-        spec: spec(namespace, count),
-      }),
+      createStaticRecords(client(), "records", { namespace, endpoints: numberedRecords(namespace, count) }),
     );
   }
   return {
@@ -45,7 +33,7 @@ async function open() {
         client().patch(
           dnsEndpointType,
           { namespace, name: "records" },
-          { type: "merge", body: { spec: spec(namespace, count) } },
+          { type: "merge", body: { spec: { endpoints: numberedRecords(namespace, count) } } },
         ),
         settleMs,
       ),

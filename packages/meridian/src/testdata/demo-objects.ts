@@ -1,5 +1,11 @@
 import type { KubeClient } from "@meridian/controller";
-import { dnsKeysLabel, gslbType } from "@meridian/gslb";
+import {
+  dnsEndpointType,
+  dnsKeysLabel,
+  gslbType,
+  type DnsEndpoint,
+  type DnsEndpointRecord,
+} from "@meridian/gslb";
 import { endpointSliceType, ingressType, namespaceType, secretType, serviceType } from "@meridian/kube";
 
 // The objects of a test application, by default in the namespace `demo`. All of them have the application's name.
@@ -86,6 +92,32 @@ export async function createGslb(
     spec: { resourceRef: { ...ingressKind, name }, strategy },
   };
   await client.create(gslbType, gslb);
+}
+
+/** The A records `<prefix>0.cloud.example.com` and so on. */
+export function numberedRecords(prefix: string, length: number): DnsEndpointRecord[] {
+  return Array.from({ length }, (_, index) => ({
+    dnsName: `${prefix}${index}.cloud.example.com`,
+    recordType: "A",
+    targets: ["192.0.2.9"],
+  }));
+}
+
+/** Creates a DNSEndpoint with static records. */
+export async function createStaticRecords(
+  client: KubeClient,
+  name: string,
+  {
+    endpoints,
+    namespace = demo,
+  }: { readonly endpoints: readonly DnsEndpointRecord[]; readonly namespace?: string },
+): Promise<void> {
+  await client.create<DnsEndpoint>(dnsEndpointType, {
+    apiVersion: "externaldns.k8s.io/v1alpha1",
+    kind: "DNSEndpoint",
+    metadata: { namespace, name, labels: { "k8gb.io/dnstype": "local" } },
+    spec: { endpoints },
+  });
 }
 
 /** Installs the peer key in the operator's namespace. Every cluster gets the same one. */
