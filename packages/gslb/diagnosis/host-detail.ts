@@ -135,8 +135,8 @@ function whyUnknown(host: string, cluster: ClusterFacts): string | undefined {
     const hint = refusedZoneHint(published?.overBudget);
     return hint === undefined ? text : `${text}; ${hint}`;
   }
+  const refused = published?.overBudget?.filter(({ limit }) => limit !== "map") ?? [];
   const sources = cluster.staticSources(host).map((key) => {
-    const refused = published?.overBudget?.filter(({ limit }) => limit !== "map") ?? [];
     if (refused.some((each) => each.kind === "DNSEndpoint" && objectKey(each) === key))
       return `${key} (which exceeds the memory budget, so they may not be served)`;
     // Only one ignored object of each namespace is published.

@@ -226,10 +226,10 @@ export class BudgetLedger extends EventEmitter<BudgetLedgerEvents> {
     if (demand?.kind === "Zone" && demand.heldBytes > (before?.heldBytes ?? 0))
       for (const [other, { object }] of this.#refused)
         if (object.kind === "Gslb" && object.limit === "total") this.#changed.set(other, object);
-    if (this.#refused.size > 0 || (demand !== undefined && !this.#fits(demand, this.#demanded)))
-      this.#invalidate();
-    // A challenge can push that of another namespace out of their reserve.
-    else if ((before?.isChallenge ?? demand?.isChallenge) === true && this.#exceedsAnyLimit())
+    const exceedsOwnLimit = demand !== undefined && !this.#fits(demand, this.#demanded);
+    // A challenge can push another namespace's challenge out of the reserve.
+    const isChallenge = before?.isChallenge === true || demand?.isChallenge === true;
+    if (this.#refused.size > 0 || exceedsOwnLimit || (isChallenge && this.#exceedsAnyLimit()))
       this.#invalidate();
   }
 

@@ -238,17 +238,16 @@ function keptConditions(
       (view) => peerHasGslb(view) !== undefined || (view.state !== "fresh" && view.state !== "empty"),
     ),
   );
+  const ownTypes = new Set<string>(outcomes.map(({ type }) => type));
   const isKept = new Map([
     ["GeoReady", hasGeo],
     ["PeersCarry", mayReport],
-    ["HealthChecksPassing", outcomes.some(({ type }) => type === "HealthChecksPassing")],
+    ["HealthChecksPassing", ownTypes.has("HealthChecksPassing")],
     [
       "Diverted",
-      outcomes.some(({ type }) => type === "Diverted") ||
-        hosts.some(({ held, decision }) => held && decision !== undefined),
+      ownTypes.has("Diverted") || hosts.some(({ held, decision }) => held && decision !== undefined),
     ],
   ]);
-  const ownTypes = new Set<string>(outcomes.map(({ type }) => type));
   return gslb.status?.conditions?.filter(
     ({ type }, index) => isKept.get(type) ?? (index < keptConditionsMax || ownTypes.has(type)),
   );
