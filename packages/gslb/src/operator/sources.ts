@@ -30,9 +30,14 @@ import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { serialsName, SerialStore } from "../publish/serial-store.ts";
 import { AddressCache } from "../references/addresses/address-cache.ts";
-import { dnsReplicasIn, readySiblings } from "../replicas/dns-replicas.ts";
+import { dnsReplicasIn, readySiblings, type DnsReplica } from "../replicas/dns-replicas.ts";
 import { Leadership } from "../replicas/leadership.ts";
-import { replicaQuery, type QueryReplica } from "../replicas/query-replica.ts";
+import {
+  replicaQuery,
+  replicaTextQuery,
+  type QueryReplica,
+  type QueryReplicaText,
+} from "../replicas/query-replica.ts";
 import { drainAnnotations } from "../reports/drain-move.ts";
 import { drainLabel } from "../reports/drain-object.ts";
 import { failbackLabel } from "../reports/failback-object.ts";
@@ -58,9 +63,12 @@ export interface Sources {
   readonly endpointAdmission: EndpointAdmission | undefined;
   readonly events: EventRecorder;
   readonly leadership: Leadership;
+  /** This cluster's replicas, including this one. */
+  readonly replicas: () => readonly DnsReplica[];
   /** The DNS endpoints of the other ready replicas. */
   readonly siblings: () => readonly Endpoint[];
   readonly queryReplica: QueryReplica;
+  readonly queryReplicaText: QueryReplicaText;
   readonly keys: KeyWatcher;
   readonly geo: GeoLoader;
   readonly edgeServers: EdgeServers;
@@ -231,10 +239,12 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     const lookup = { dnsClient, edgeServers: servers(), deadlineMs, signal };
     return (await lookUpDelegation(servedZones.pair(zone)!, lookup)).state === "known";
   };
-  const siblings = () => readySiblings(dnsReplicasIn(cache, namespace), options.hostname);
-  const queryReplica = replicaQuery(dnsClient, () =>
+  const replicas = () => dnsReplicasIn(cache, namespace);
+  const siblings = () => readySiblings(replicas(), options.hostname);
+  const queryReplicaText = replicaTextQuery(dnsClient, () =>
     config.peerProof === "required" ? peers.key : undefined,
   );
+  const queryReplica = replicaQuery(queryReplicaText);
   const standings = new StandingTracker(runtime, {
     siblings,
     queryReplica,
@@ -277,8 +287,10 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     endpointAdmission,
     events,
     leadership,
+    replicas,
     siblings,
     queryReplica,
+    queryReplicaText,
     keys,
     geo,
     edgeServers,

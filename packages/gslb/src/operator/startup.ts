@@ -5,7 +5,6 @@ import { delaySecondsOf } from "../decide/traffic/failback.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { applyConfiguredZones, isDelegationOf } from "../delegation/configured-zones.ts";
-import { RestartSharing } from "../fleet/restart-sharing.ts";
 import { canonicalName } from "../names/dns-name.ts";
 import { RelayServer } from "../peers/relay/relay-server.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
@@ -51,7 +50,7 @@ export async function startUp(
     runtime.log.warn("MERIDIAN_PEER_AUTH=required has no effect until a Secret holds the key meridian-peers");
   await registerZonesAndHosts(runtime, parts, options);
   startRelaying(runtime, parts, options);
-  new RestartSharing(runtime.clock, parts).start();
+  parts.restartSharing.start();
   startControllers(runtime, parts, options);
   const isFirstStart = !hasServedGslb(parts.cache);
   await waitForNewHosts(runtime, parts, config);
@@ -394,7 +393,14 @@ function createZones(
 /** Waits until peers have reported their signing keys, their hosts, and any outage of this cluster. */
 async function waitForPeers(
   { clock }: Pick<Runtime, "clock">,
-  { tasks: { signal }, signing: { keyExchanges }, peers, gslbs, fleetReporting }: OperatorParts,
+  {
+    tasks: { signal },
+    signing: { keyExchanges },
+    peers,
+    gslbs,
+    fleetReporting,
+    restartSharing,
+  }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
   const timeoutMs = 2 * peerDeadlineMs;
@@ -416,6 +422,8 @@ async function waitForPeers(
       clock.sleep(timeoutMs, signal).catch(() => {}),
     ]),
   ]);
+  // Other replicas and clusters still answer with the targets of a peer that is restarting.
+  await restartSharing.catchUp();
 }
 
 function configuredZonesExist(cache: OperatorParts["cache"], config: OperatorConfig): boolean {

@@ -1,4 +1,4 @@
-import type { DnsClient } from "@meridian/dns";
+import type { DnsClient, DnsQueryOptions } from "@meridian/dns";
 import { nameLengthMax } from "../names/dns-name.ts";
 import type { PeerSession } from "./peer-session.ts";
 
@@ -10,16 +10,23 @@ export interface TextQuery {
 }
 
 /** Queries a peer for TXT records, with TSIG if it shares the key. Returns `undefined` if the query fails. */
-export async function queryText(
+export function queryText(
   session: PeerSession,
   { dnsClient, ...query }: TextQuery,
 ): Promise<readonly string[] | undefined> {
+  const servers = [...new Set([...session.notifyServers, ...session.servers])];
+  return queryTextAt(session.forwardingClient ?? dnsClient, { ...query, servers, key: session.sharedKey });
+}
+
+/** Like `queryText`, for any servers. */
+export async function queryTextAt(
+  dnsClient: Pick<DnsClient, "query">,
+  query: Omit<DnsQueryOptions, "type">,
+): Promise<readonly string[] | undefined> {
   // A very long zone has no room for some records.
   if (query.name.length > nameLengthMax) return [];
-  const servers = [...new Set([...session.notifyServers, ...session.servers])];
-  if (servers.length === 0) return undefined;
-  const client = session.forwardingClient ?? dnsClient;
-  const verdict = await client.query({ ...query, type: "TXT", servers, key: session.sharedKey });
+  if (query.servers.length === 0) return undefined;
+  const verdict = await dnsClient.query({ ...query, type: "TXT" });
   if (verdict.state !== "answered") return undefined;
   return verdict.records.flatMap(({ type, data }) => (type === "TXT" ? [data] : []));
 }

@@ -12,11 +12,11 @@ import type { SerialChecker } from "./serial-checker.ts";
 import type { SessionContext } from "./session-context.ts";
 import { firstPollDelayMs, pollDelayMs } from "./timeouts.ts";
 
-/** A restarting peer's last answer for a host, as another cluster has kept it. */
+/** A restarting peer's last answer for a host, as another cluster or replica has kept it. */
 export interface CopiedAnswer {
   readonly targets: FamilyTargets;
   readonly reportText: string | undefined;
-  /** That cluster's geo tag. */
+  /** Names that cluster or replica. */
   readonly keeper: string;
 }
 
@@ -132,7 +132,7 @@ export class ViewFetcher {
     if (this.#newHosts.size === 1) tasks.start("peer queries", () => this.#fetchNewHosts());
   }
 
-  /** Applies a copied answer as if the peer had given it, unless the peer's restart window has ended. */
+  /** Applies a copy from a trusted keeper as if the peer had given it, unless the peer's restart window has ended. */
   recordKept(host: string, { targets, reportText, keeper }: CopiedAnswer): void {
     const { runtime, recorder, dispatch, heartbeat } = this.#context;
     if (heartbeat()?.status !== "restarting") return;
@@ -142,8 +142,7 @@ export class ViewFetcher {
       const verdict = `${recordCountText(targets[family].length, family)}, kept by ${keeper} during a restart`;
       const answer = { kind: "answered", targets: targets[family], reportText, verdict } as const;
       const result = { host, family, answer, order };
-      const isTrusted = !this.#checker.isKeyed;
-      dispatch({ seen: "host answer", result, isTrusted, atMs: runtime.clock.monotonicMs() });
+      dispatch({ seen: "host answer", result, isTrusted: true, atMs: runtime.clock.monotonicMs() });
     }
   }
 

@@ -1,5 +1,6 @@
 import type { Runtime } from "@meridian/runtime";
 import { AnswerMonitor } from "../../agreement/answer-monitor.ts";
+import { RestartSharing } from "../../fleet/restart-sharing.ts";
 import { AnnotatedIngressController } from "../../ingresses/annotated-ingress-controller.ts";
 import { Instrumentation } from "../../observability/instrumentation.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
@@ -34,6 +35,7 @@ export interface OperatorParts extends Sources, Reconcilers, Replicas {
   readonly signing: Signing;
   readonly publisher: ZonePublisher;
   readonly fleetReporting: FleetReporting;
+  readonly restartSharing: RestartSharing;
   readonly history: History;
   readonly delegation: Delegation;
   readonly answerMonitor: AnswerMonitor;
@@ -122,6 +124,12 @@ export function assembleOperator(
     signing,
     publisher,
     fleetReporting,
+    restartSharing: new RestartSharing(runtime.clock, {
+      ...sources,
+      tasks,
+      publisher,
+      ownPod: options.hostname,
+    }),
     history: assembleHistory(runtime, options, { ...sources, ...reconcilers, tasks, publisher }),
     delegation,
     answerMonitor,

@@ -4,12 +4,7 @@ import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
-import {
-  dnsReplicasIn,
-  dnsServiceIn,
-  expectedReplicasIn,
-  otherReplicas,
-} from "../../replicas/dns-replicas.ts";
+import { dnsServiceIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";
 import { NotifyForwarder } from "../../replicas/notify-forwarder.ts";
 import { ReplicaSurvey } from "../../replicas/replica-survey.ts";
 import { SiblingIntroductions } from "../../replicas/sibling-introductions.ts";
@@ -31,7 +26,15 @@ export interface Replicas {
 
 interface Inputs extends Pick<
   Sources,
-  "cache" | "fleet" | "peers" | "servedZones" | "leadership" | "standings" | "queryReplica" | "serials"
+  | "cache"
+  | "fleet"
+  | "peers"
+  | "servedZones"
+  | "leadership"
+  | "standings"
+  | "replicas"
+  | "queryReplica"
+  | "serials"
 > {
   readonly snapshot: Pick<LocalSnapshot, "ageSeconds" | "informers">;
   readonly tasks: TaskScope;
@@ -49,6 +52,7 @@ export function assembleReplicas(
     servedZones,
     leadership,
     standings,
+    replicas,
     queryReplica,
     serials,
     snapshot,
@@ -58,7 +62,6 @@ export function assembleReplicas(
   }: Inputs,
 ): Replicas {
   const namespace = config.podNamespace;
-  const replicas = () => dnsReplicasIn(cache, namespace);
   const servers = () => replicas().map(({ server }) => server);
   const zones = () => servedZones.zones.map(canonicalName);
   const contact = new ApiContact(runtime.clock, {
