@@ -1,7 +1,8 @@
 import type { Controller } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import { silentTracer, type Runtime, type Span, type Tracer } from "@meridian/runtime";
-import { serversOf, type OverBudget } from "../budget/gslb-admission.ts";
+import { serversOf } from "../budget/gslb-admission.ts";
+import type { OverBudget } from "../budget/over-budget.ts";
 import { comparePlans } from "../decide/cluster-change.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { GslbSnapshot, ServiceRef } from "../decide/gslb-snapshot.ts";
