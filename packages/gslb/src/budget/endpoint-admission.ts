@@ -6,7 +6,7 @@ import { isGslbReference } from "../resources/owner.ts";
 import { nameBytes } from "../resources/record-cost.ts";
 import type { Demand } from "./allocate.ts";
 import type { BudgetLedger, RefusedObject } from "./budget-ledger.ts";
-import { isChallengeRecord, recordBytes } from "./endpoint-cost.ts";
+import { areChallenges, recordBytes } from "./endpoint-cost.ts";
 
 export interface EndpointAdmissionOptions {
   readonly ledger: Pick<BudgetLedger, "record" | "request" | "release" | "grantedBytes">;
@@ -25,8 +25,6 @@ interface Estimate {
 
 /** A Gslb's stored records include its peers' addresses, and hosts that it has just lost. */
 const storedFactor = 2;
-/** Enough for a certificate with 100 names. A larger DNSEndpoint counts as static records, and so keeps its room. */
-const challengeBytesMax = 256 * 1024;
 
 /** Checks stored DNSEndpoints against the budget. One that exceeds it is served up to the first record that does not fit. */
 export class EndpointAdmission {
@@ -124,7 +122,7 @@ export class EndpointAdmission {
 export function demandOf({ source: { since, records, isOwn }, object }: IndexedEndpoint): Demand {
   const { namespace = "", name = "" } = object.metadata;
   const bytes = records.reduce((sum, record) => sum + entryBytes(record, isOwn), 0);
-  const isChallenge = bytes > 0 && bytes <= challengeBytesMax && records.every(isChallengeRecord);
+  const isChallenge = areChallenges(records, bytes);
   return {
     kind: "DNSEndpoint",
     namespace,

@@ -23,8 +23,22 @@ const expansionByType: ReadonlyMap<string, number> = new Map(
   Object.entries({ A: 1, AAAA: 1, TXT: 1, CSYNC: 4, HTTPS: 6, SVCB: 6 }),
 );
 
+/** Enough for a certificate with 100 names. A larger DNSEndpoint counts as static records, and so keeps its room. */
+const challengeBytesMax = 256 * 1024;
+
+/** Whether these are few enough ACME challenges to come before other static records. */
+export function areChallenges(records: readonly DnsEndpointRecord[], bytes: number): boolean {
+  return bytes > 0 && bytes <= challengeBytesMax && records.every(isChallengeRecord);
+}
+
+/** The part of a DNSEndpoint's cache demand that depends on its records. */
+export function staticDemandOf(endpoint: DnsEndpoint): { staticBytes: number; isChallenge: boolean } {
+  const staticBytes = staticBytesOf(endpoint);
+  return { staticBytes, isChallenge: areChallenges(endpoint.spec?.endpoints ?? [], staticBytes) };
+}
+
 /** What a DNSEndpoint's records need of the budget. 0 unless they are static records that the operator serves. */
-export function staticBytesOf(endpoint: DnsEndpoint): number {
+function staticBytesOf(endpoint: DnsEndpoint): number {
   const isPlanned = isGslbReference(controllerOf(endpoint)) || isPeerOnlyEndpoint(endpoint);
   if (isPlanned || !isLocalDnsEndpoint(endpoint)) return 0;
   try {
@@ -60,7 +74,7 @@ export function recordBytes(record: DnsEndpointRecord): number {
   );
 }
 
-export function isChallengeRecord({ dnsName, recordType }: DnsEndpointRecord): boolean {
+function isChallengeRecord({ dnsName, recordType }: DnsEndpointRecord): boolean {
   return (
     canonicalType(recordType ?? "A") === "TXT" && canonicalOwner(dnsName ?? "").startsWith(challengePrefix)
   );

@@ -13,6 +13,8 @@ interface ZoneDemand {
   bytes: number;
   /** The part of `bytes` for the hosts that are stored. */
   heldBytes: number;
+  /** What the stored hosts that are no longer declared took. New hosts get that room, so that a rename needs no other. */
+  vacatedBytes: number;
   /** See `Demand.partialBytes`. Empty while all hosts fit. */
   partialBytes: readonly number[];
 }
@@ -32,6 +34,8 @@ export class PeerOnlyAdmission {
   readonly #cache: Pick<CacheBudget, "setPeerOnlyBytes"> | undefined;
   readonly #zones = new Map<string, ZoneDemand>();
   readonly #demandByHost = new Map<string, ZoneDemand>();
+  /** The hosts that count in `vacatedBytes`. */
+  readonly #vacated = new Map<string, ZoneDemand>();
   readonly #storedByKey = new Map<string, readonly string[]>();
   readonly #keyByStoredHost = new Map<string, string>();
 
@@ -53,7 +57,7 @@ export class PeerOnlyAdmission {
   ): { readonly admitted: ReadonlySet<string>; readonly problem?: string } {
     const demand = this.#zoneDemand(zone);
     for (const [host, of] of this.#demandByHost)
-      if (of === demand && !hosts.has(host)) this.#update(host, () => this.#demandByHost.delete(host));
+      if (of === demand && !hosts.has(host)) this.#vacate(host, demand);
     this.#assign(demand, hosts);
     this.#record();
     // Grouping thousands of new hosts takes time, so it is skipped while they all fit.
@@ -123,7 +127,29 @@ export class PeerOnlyAdmission {
   }
 
   #zoneDemand(zone: string): ZoneDemand {
-    return this.#zones.getOrInsertComputed(zone, () => ({ zone, bytes: 0, heldBytes: 0, partialBytes: [] }));
+    return this.#zones.getOrInsertComputed(zone, () => ({
+      zone,
+      bytes: 0,
+      heldBytes: 0,
+      vacatedBytes: 0,
+      partialBytes: [],
+    }));
+  }
+
+  #vacate(host: string, demand: ZoneDemand): void {
+    this.#update(host, () => this.#demandByHost.delete(host));
+    if (!this.#keyByStoredHost.has(host)) return;
+    this.#vacated.set(host, demand);
+    demand.vacatedBytes += bytesOf(host);
+  }
+
+  /** Ends the credit for hosts that are declared again, or no longer stored. */
+  #pruneVacated(): void {
+    for (const [host, demand] of this.#vacated) {
+      if (this.#keyByStoredHost.has(host) && !this.#demandByHost.has(host)) continue;
+      this.#vacated.delete(host);
+      demand.vacatedBytes -= bytesOf(host);
+    }
   }
 
   #assign(demand: ZoneDemand, hosts: Iterable<string>): void {
@@ -148,6 +174,7 @@ export class PeerOnlyAdmission {
   }
 
   #record(): void {
+    this.#pruneVacated();
     let heldBytes = 0;
     for (const [zone, demand] of this.#zones) {
       heldBytes += demand.heldBytes;
@@ -165,7 +192,8 @@ function bytesOf(host: string): number {
   return hostBytes(paddedName(host));
 }
 
-function demandOf({ zone, bytes, heldBytes, partialBytes }: ZoneDemand): Demand {
+function demandOf({ zone, bytes, vacatedBytes, partialBytes, ...stored }: ZoneDemand): Demand {
+  const heldBytes = Math.min(bytes, stored.heldBytes + vacatedBytes);
   return { kind: "Zone", namespace: "", name: zone, since: "", bytes, heldBytes, partialBytes };
 }
 

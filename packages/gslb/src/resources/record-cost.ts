@@ -79,9 +79,12 @@ export function nameBytes(name: string): number {
   return labelCount(name) * (34 + name.length);
 }
 
+/** In a rename, all names up to this length count the same. A tolerance in percent would add up over many edits. */
+const ordinaryNameLength = 64;
+
 /** Pads a name, so that its length alone does not make a renamed host cost more than the old one. */
 export function paddedName(name: string): string {
-  return name.padEnd(64);
+  return name.padEnd(ordinaryNameLength);
 }
 
 /** Faster than `split`, which matters when thousands of hosts are counted in one step. */

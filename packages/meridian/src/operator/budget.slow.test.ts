@@ -11,7 +11,13 @@ import {
 } from "@meridian/kube";
 import { statusText } from "../diagnosis/status-text.ts";
 import { openBudgetCluster, ref, times } from "../testdata/budget-cluster.ts";
-import { createBackend, createGslb, createStaticRecords, setBackendReady } from "../testdata/demo-objects.ts";
+import {
+  createBackend,
+  createGslb,
+  createStaticRecords,
+  numberedRecords,
+  setBackendReady,
+} from "../testdata/demo-objects.ts";
 import { zone } from "../testdata/simulated-cluster.ts";
 
 test("status counts the refused Gslbs, and their missing hosts are an error", async () => {
@@ -201,6 +207,19 @@ test("a served host's ACME challenge is served at a full budget, beside many ref
   assert.deepEqual([answer("_acme-challenge.app"), refused().length], [['"token"'], 111]);
   const events = JSON.stringify(await fleet.complete(cluster().client.list(seriesEventType)));
   assert.doesNotMatch(events, /demo\/renewal needs/);
+});
+
+test("an ACME challenge is served although its namespace overflows the informer caches", async () => {
+  const { fleet, cluster, settle, answer } = await openBudgetCluster({ MERIDIAN_BUDGET_CACHE_MIB: "1" });
+  for (let at = 0; at < 30; at += 1)
+    await fleet.complete(
+      createStaticRecords(cluster().client, `r${at}`, { endpoints: numberedRecords(`r${at}-`, 600) }),
+    );
+  await fleet.pass(5_000);
+  assert.notDeepEqual(cluster().operator.readings.budgets!.get("cache")!.refused, []);
+  const endpoints = [{ dnsName: `_acme-challenge.app.${zone}`, recordType: "TXT", targets: ["token"] }];
+  await settle(createStaticRecords(cluster().client, "renewal", { endpoints }));
+  assert.deepEqual(answer("_acme-challenge.app"), ['"token"']);
 });
 
 test("a DNSEndpoint is never granted the memory of hosts that were just admitted", async () => {

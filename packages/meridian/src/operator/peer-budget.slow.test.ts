@@ -98,20 +98,33 @@ test("a namespace whose hosts do not fit blocks no other namespace's, whether th
   );
 });
 
-test("hosts that a peer renames keep their room at a full budget", async () => {
-  const { fleet, setHosts, served, refused } = await open();
-  await setHosts("us", "app", 50);
-  const endpoints = numberedRecords("z", 500);
-  await fleet.complete(createStaticRecords(fleet.clusters.get("eu")!.client, "z", { endpoints }));
-  await fleet.pass(20_000);
-  const rules = ["app", ...labels("longer", 50)].map((label) => ({ host: `${label}.${zone}` }));
-  const patch = { type: "merge", body: { spec: { rules } } } as const;
-  await fleet.complete(
-    fleet.clusters.get("us")!.client.patch(ingressType, { namespace: "demo", name: "app" }, patch),
-  );
-  await fleet.pass(20_000);
-  assert.deepEqual([served("eu", "longer"), refused("eu")], [labels("longer", 50), ["DNSEndpoint z"]]);
-});
+for (const addedServices of [0, 2])
+  test(`hosts that a peer renames keep their room at a full budget that ${addedServices} new Services exceed`, async () => {
+    const { fleet, setHosts, served, refused } = await open();
+    await setHosts("us", "app", 50);
+    const endpoints = numberedRecords("z", 500);
+    await fleet.complete(createStaticRecords(fleet.clusters.get("eu")!.client, "z", { endpoints }));
+    await fleet.pass(20_000);
+    const paths = ["app", ...labels("s", addedServices)].map((name) => ({
+      path: `/${name}`,
+      pathType: "Prefix",
+      backend: { service: { name, port: { number: 80 } } },
+    }));
+    const body = { spec: { rules: [{ host: `app.${zone}`, http: { paths } }] } };
+    await fleet.complete(
+      fleet.clusters
+        .get("eu")!
+        .client.patch(ingressType, { namespace: "demo", name: "app" }, { type: "merge", body }),
+    );
+    await fleet.pass(20_000);
+    const rules = ["app", ...labels("longer", 50)].map((label) => ({ host: `${label}.${zone}` }));
+    const patch = { type: "merge", body: { spec: { rules } } } as const;
+    await fleet.complete(
+      fleet.clusters.get("us")!.client.patch(ingressType, { namespace: "demo", name: "app" }, patch),
+    );
+    await fleet.pass(20_000);
+    assert.deepEqual([served("eu", "longer"), refused("eu")], [labels("longer", 50), ["DNSEndpoint z"]]);
+  });
 
 test("refused hosts of a peer are reported in an event, in the status and by explain", async () => {
   const { fleet, setHosts } = await open();

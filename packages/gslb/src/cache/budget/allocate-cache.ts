@@ -25,8 +25,11 @@ const gatewayBytesMax = 64 * 1024;
 const tiers = {
   /** Served Gslbs, and the objects that they name. */
   used: 0,
-  /** Gateways of up to `gatewayBytesMax`. Without one, the hosts of many namespaces would miss its outage. */
-  gateway: 1,
+  /**
+   * Gateways of up to `gatewayBytesMax`, and ACME challenges. Without a Gateway, the hosts of many namespaces would miss its
+   * outage. A challenge is always among the newest objects, and so would be the first one that the next tier omits.
+   */
+  urgent: 1,
   /** Objects that a served Gslb may select, and kinds that need no reference, such as DNSEndpoints. */
   maybeUsed: 2,
   /** Objects that only the served Gslbs of other namespaces name or may select. They get up to `partialShare`. */
@@ -78,6 +81,8 @@ export interface CacheDemand {
   readonly portsJson?: string | undefined;
   /** Only for a DNSEndpoint: what its static records need of the total budget. */
   readonly staticBytes?: number;
+  /** Whether it is a small DNSEndpoint with only ACME challenges. */
+  readonly isChallenge?: boolean;
   /** The demand of the stored object, if `served` comes from a plan. */
   readonly stored?: CacheDemand;
   /** Whether it is a Gslb in its deletion grace period. */
@@ -303,7 +308,8 @@ function tierOf(
       firstDeferred === undefined || (since - firstDeferred.since || byKey(demand, firstDeferred)) < 0;
     return fits ? tiers.newGslb : tiers.deferred;
   }
-  if (kind === "Gateway" && demand.bytes <= gatewayBytesMax) return tiers.gateway;
+  if (demand.isChallenge === true || (kind === "Gateway" && demand.bytes <= gatewayBytesMax))
+    return tiers.urgent;
   if (selectedAs === undefined || selectedAs.some((key) => used.has(key))) return tiers.maybeUsed;
   if (borrowed?.has(usedAs) === true || selectedAs.some((key) => borrowed?.has(key))) {
     if (isSmaller(demand, firstLate)) return tiers.borrowed;

@@ -56,8 +56,8 @@ export interface CacheBudgetOptions {
   readonly events: Pick<EventRecorder, "record">;
   /** The configured clusters, whose weights are kept in a truncated map. */
   readonly geoTags?: readonly string[];
-  /** What the static records of a DNSEndpoint need of the total budget. Default: 0. */
-  readonly staticBytesOf?: (endpoint: KubeObject) => number;
+  /** Describes the static records of a DNSEndpoint. Default: it has none. */
+  readonly staticDemandOf?: (endpoint: KubeObject) => Pick<CacheDemand, "staticBytes" | "isChallenge">;
 }
 
 interface CacheBudgetEvents {
@@ -406,8 +406,7 @@ export class CacheBudget extends EventEmitter<CacheBudgetEvents> {
     const isExempt = object.metadata.namespace === this.#options.exemptNamespace;
     if (kind !== dnsEndpointType.kind)
       return isExempt || this.#admits(tracked, cacheDemandOf(object, json, kind));
-    const staticBytes = this.#options.staticBytesOf?.(object) ?? 0;
-    const demand = { ...cacheDemandOf(object, json, kind), staticBytes };
+    const demand = { ...cacheDemandOf(object, json, kind), ...this.#options.staticDemandOf?.(object) };
     // The caches must leave room for the static records of the exempt namespace too.
     return this.#admits(tracked, isExempt ? { ...demand, bytes: 0 } : demand);
   }
