@@ -1,5 +1,5 @@
 import { WorkSlices } from "@meridian/dns";
-import { forEachParallel, formatEndpoint, type Clock } from "@meridian/runtime";
+import { forEachParallel, formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import type { PeerView } from "../decide/peer-view.ts";
 import type { ServedZones } from "../delegation/served-zones.ts";
 import { canonicalName } from "../names/dns-name.ts";
@@ -10,7 +10,6 @@ import { liveName } from "../protocol/published-host.ts";
 import type { ZonePublisher } from "../publish/zone-publisher.ts";
 import { isReachedDirectly, type PeerClocksOptions } from "../reports/peer-clocks.ts";
 import type { PeerReports } from "../reports/peer-reports.ts";
-import { otherReplicas, type DnsReplica } from "../replicas/dns-replicas.ts";
 import type { QueryReplicaText } from "../replicas/query-replica.ts";
 import type { Steps } from "../tasks/steps.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -23,9 +22,9 @@ export interface RestartSharingOptions {
   readonly reports: Pick<PeerReports, "publishesStanding">;
   readonly publisher: Pick<ZonePublisher, "setLive">;
   readonly query: PeerClocksOptions["query"];
-  /** This cluster's replicas, including this one. */
-  readonly replicas: () => readonly DnsReplica[];
-  readonly ownPod: string | undefined;
+  readonly otherReplicas: () => readonly Endpoint[];
+  /** The longest restart window that this cluster's replicas grant. */
+  readonly windowMs: number;
   readonly queryReplicaText: QueryReplicaText;
   readonly tasks: TaskScope;
 }
@@ -34,8 +33,8 @@ export interface RestartSharingOptions {
 interface Keeper {
   /** For `explain`. */
   readonly name: string;
-  /** A replica is trusted with the answers of a peer that must authenticate. Another cluster is not. */
-  readonly isReplica: boolean;
+  /** Whether a peer is unreachable, and this keeper is trusted with its answers. */
+  readonly follows: (session: PeerSession) => boolean;
   readonly isReachable: () => boolean;
   /** Returns the TXT data at a label of its live zone, or `undefined` if the query failed. */
   readonly query: (label: string) => Promise<readonly string[] | undefined>;
@@ -46,21 +45,23 @@ interface Copying {
   readonly copied: Set<string>;
   /** When a keeper last had no answer for a host, by `<keeper> <host>`, in monotonic milliseconds. */
   readonly absent: Map<string, number>;
-  running?: Promise<void> | undefined;
+  /** Resolves to whether all queries were answered. */
+  running?: Promise<boolean> | undefined;
 }
 
 const tickMs = 500;
-/** How long another cluster's confirmation keeps the peer. A window with less left is not published, so all end together. */
+/** How long a keeper's confirmation keeps the peer. A window with less left is not published, so all end together. */
 const confirmedMs = 2_000;
 /** A missing answer is queried again after this time, because the query may have reached a lagging replica. */
 const absentMs = 3_000;
 const parallelHosts = 64;
+const catchUpAttempts = 3;
 
 /**
  * Gives all clusters and replicas the same view of a restarting peer. Between clusters with the peer key, relays do that.
  *
- * A replica that has seen the announcement is a keeper: it publishes the peer's last answers. They are copied by a cluster
- * that missed the announcement, has started since, or has got a new Gslb, and by a replica that has started since.
+ * A replica that has seen the announcement is a keeper: it publishes the peer's last answers. They are copied by a replica
+ * of any cluster that missed the announcement, has started since, or has got a new Gslb.
  */
 export class RestartSharing {
   readonly #clock: Clock;
@@ -68,6 +69,8 @@ export class RestartSharing {
   /** By zone: the labels that are published for each restarting peer. */
   readonly #published = new Map<string, ReadonlyMap<string, readonly string[]>>();
   readonly #copying = new WeakMap<PeerSession, Copying>();
+  /** In monotonic milliseconds. */
+  readonly #absentSince = new WeakMap<PeerSession, number>();
 
   constructor(clock: Clock, options: RestartSharingOptions) {
     this.#clock = clock;
@@ -80,17 +83,22 @@ export class RestartSharing {
       new WorkSlices(this.#clock, tickMs).finish(this.#publish(zone, sessions)),
     );
     this.#repeat("follow restarts", async (zone, sessions) => {
-      for (const follow of this.#follow(zone, sessions)) this.#options.tasks.start("follow restarts", follow);
+      // One task per keeper, so that an unresponsive one delays no other.
+      for (const keeper of this.#keepers(zone, sessions))
+        this.#options.tasks.start("follow restarts", async () => void (await this.#follow(keeper, sessions)));
     });
   }
 
-  /** Resolves when every keeper has been queried once, and its answers have been copied. */
+  /** Queries every keeper now, and resolves when their answers have been copied or their queries keep failing. */
   async catchUp(): Promise<void> {
     const { servedZones, peers } = this.#options;
-    const zones = servedZones.zones.map(canonicalName);
-    await Promise.all(
-      zones.flatMap((zone) => this.#follow(zone, peers.sessions(zone))).map((each) => each()),
-    );
+    for (let attempt = 0; attempt < catchUpAttempts; attempt++) {
+      const following = servedZones.zones.map(canonicalName).flatMap((zone) => {
+        const sessions = peers.sessions(zone);
+        return this.#keepers(zone, sessions).map((keeper) => this.#follow(keeper, sessions));
+      });
+      if (!(await Promise.all(following)).includes(false)) return;
+    }
   }
 
   #repeat(name: string, task: (zone: string, sessions: readonly PeerSession[]) => Promise<void>): void {
@@ -106,10 +114,10 @@ export class RestartSharing {
   /** A peer is listed only while all its answers are published, because a missing one is not queried again at once. */
   *#publish(zone: string, sessions: readonly PeerSession[]): Steps {
     const { publisher } = this.#options;
+    const restarting = sessions.filter(
+      ({ absence }) => (absence?.announcedMs ?? 0) > confirmedMs && this.#hasFollowers(sessions),
+    );
     const before = this.#published.get(zone) ?? new Map<string, readonly string[]>();
-    const restarting = sessions
-      .filter(({ absence }) => (absence?.announcedMs ?? 0) > confirmedMs)
-      .filter(({ geoTag }) => before.has(geoTag) || this.#hasFollowers(sessions));
     if (before.size + restarting.length === 0) return;
     const now = new Map<string, readonly string[]>();
     for (const each of restarting) now.set(each.geoTag, before.get(each.geoTag) ?? (yield* this.#keep(each)));
@@ -125,7 +133,7 @@ export class RestartSharing {
   /** The records take memory for every host, so they are published only if somebody may need them. */
   #hasFollowers(sessions: readonly PeerSession[]): boolean {
     if (sessions.length > 1 && sessions.some(({ isKeyed }) => !isKeyed)) return true;
-    return this.#options.replicas().some(({ isReady, isTerminating }) => !isReady && !isTerminating);
+    return this.#options.otherReplicas().length > 0;
   }
 
   /** Publishes the peer's last answers, and returns their labels. It stops if the zone is not served. */
@@ -143,43 +151,45 @@ export class RestartSharing {
     return labels;
   }
 
-  /** @returns one task for each keeper, so that an unresponsive one delays no other */
-  #follow(zone: string, sessions: readonly PeerSession[]): readonly (() => Promise<void>)[] {
-    for (const session of sessions)
-      if (session.heartbeat?.status !== "restarting") this.#copying.delete(session);
-    const keepers = [
-      ...(sessions.some((each) => isFollowed(each, { isReplica: false })) ? this.#clusters(sessions) : []),
-      ...(sessions.some((each) => isFollowed(each, { isReplica: true })) ? this.#replicas(zone) : []),
-    ];
-    return keepers.map((keeper) => async () => {
-      const restarting = (await keeper.query(restartingLabel)) ?? [];
-      const kept = sessions.filter(
-        (each) => isFollowed(each, keeper) && restarting.includes(listed(each.geoTag)),
-      );
-      await Promise.all(kept.map((session) => this.#confirm(session, keeper)));
-    });
+  /** The keepers to query now. There are none while all peers respond. */
+  #keepers(zone: string, sessions: readonly PeerSession[]): readonly Keeper[] {
+    for (const session of sessions) this.#track(session);
+    return [...this.#clusters(sessions), ...this.#replicas(zone, sessions)];
+  }
+
+  #track(session: PeerSession): void {
+    if (session.heartbeat?.status !== "restarting") this.#copying.delete(session);
+    if (session.absence === undefined) this.#absentSince.delete(session);
+    else this.#absentSince.getOrInsert(session, this.#clock.monotonicMs());
   }
 
   #clusters(sessions: readonly PeerSession[]): readonly Keeper[] {
     const { reports, query } = this.#options;
+    const follows = ({ absence, isKeyed }: PeerSession): boolean => absence !== undefined && !isKeyed;
+    if (!sessions.some(follows)) return [];
     return sessions
       .filter((session) => session.absence === undefined && isReachedDirectly(session))
       .filter((session) => reports.publishesStanding(session) === true)
       .map((session) => ({
         name: session.geoTag,
-        isReplica: false,
+        follows,
         isReachable: () => isReachedDirectly(session),
         query: (label) => query(session, liveName(label, session.zone)),
       }));
   }
 
-  #replicas(zone: string): readonly Keeper[] {
-    const { replicas, ownPod, queryReplicaText, tasks } = this.#options;
-    return otherReplicas(replicas(), ownPod).map((server) => {
+  #replicas(zone: string, sessions: readonly PeerSession[]): readonly Keeper[] {
+    const { otherReplicas, windowMs, queryReplicaText, tasks } = this.#options;
+    // A peer that has been away for longer than a window cannot be in one at another replica.
+    const follows = (session: PeerSession): boolean =>
+      session.absence?.announcedMs === 0 &&
+      this.#clock.monotonicMs() < (this.#absentSince.get(session) ?? -Infinity) + windowMs;
+    if (!sessions.some(follows)) return [];
+    return otherReplicas().map((server) => {
       let isReachable = true;
       return {
         name: `the replica at ${formatEndpoint(server)}`,
-        isReplica: true,
+        follows,
         isReachable: () => isReachable,
         async query(label) {
           const records = await queryReplicaText(liveName(label, zone), server, tasks.signal);
@@ -190,20 +200,27 @@ export class RestartSharing {
     });
   }
 
-  async #confirm(session: PeerSession, keeper: Keeper): Promise<void> {
-    if (!session.confirmRestart(confirmedMs)) return;
+  /** Keeps the peers that a keeper lists as restarting. @returns false if some of their answers could not be copied */
+  async #follow(keeper: Keeper, sessions: readonly PeerSession[]): Promise<boolean> {
+    const restarting = (await keeper.query(restartingLabel)) ?? [];
+    const kept = sessions.filter((each) => keeper.follows(each) && restarting.includes(listed(each.geoTag)));
+    return !(await Promise.all(kept.map((session) => this.#confirm(session, keeper)))).includes(false);
+  }
+
+  async #confirm(session: PeerSession, keeper: Keeper): Promise<boolean> {
+    if (!session.confirmRestart(confirmedMs)) return true;
     const copying = this.#copying.getOrInsertComputed(session, () => ({
       copied: new Set(),
       absent: new Map(),
     }));
     copying.running ??= this.#copy(session, keeper, copying).finally(() => (copying.running = undefined));
-    await copying.running;
+    return copying.running;
   }
 
-  async #copy(session: PeerSession, keeper: Keeper, { copied, absent }: Copying): Promise<void> {
+  async #copy(session: PeerSession, keeper: Keeper, { copied, absent }: Copying): Promise<boolean> {
     const { views } = this.#options;
     const { zone, geoTag } = session;
-    // A cluster that missed the announcement may also have missed the last changes.
+    // A replica that missed the announcement may also have missed the last changes.
     const isCurrent = (host: string): boolean =>
       answerIn(views.of(host), geoTag) !== undefined &&
       (copied.has(host) || (session.absence?.announcedMs ?? 0) > 0);
@@ -212,22 +229,19 @@ export class RestartSharing {
       .hosts(zone)
       .filter((host) => nowMs >= (absent.get(`${keeper.name} ${host}`) ?? -Infinity) + absentMs)
       .filter((host) => !isCurrent(host));
-    const isWanted = (): boolean => isFollowed(session, keeper) && keeper.isReachable();
+    const isWanted = (): boolean => keeper.follows(session) && keeper.isReachable();
+    let isComplete = true;
     await forEachParallel(hosts, parallelHosts, async (host) => {
       const records = isWanted() ? await keeper.query(keptLabel(geoTag, host)) : undefined;
-      if (records === undefined || !isWanted()) return;
+      // Checked again, because the peer may have returned or authenticated during the query.
+      if (records === undefined || !isWanted()) return void (isComplete = false);
       const answer = parseKept(records, host);
       if (answer === undefined) return void absent.set(`${keeper.name} ${host}`, nowMs);
       copied.add(host);
       session.recordKept(host, { ...answer, keeper: keeper.name });
     });
+    return isComplete;
   }
-}
-
-/** Whether a peer is away, and this keeper may stand in for it. A transferred view is better than any copy. */
-function isFollowed(session: PeerSession, { isReplica }: Pick<Keeper, "isReplica">): boolean {
-  if (session.absence === undefined) return false;
-  return isReplica ? session.transferredView.serial === undefined : !session.isKeyed;
 }
 
 function listed(geoTag: string): string {

@@ -3,7 +3,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { LastingDifferences } from "../agreement/lasting-differences.ts";
 import { BudgetLedger } from "../budget/budget-ledger.ts";
 import { EndpointAdmission } from "../budget/endpoint-admission.ts";
-import { staticBytesOf } from "../budget/endpoint-cost.ts";
+import { staticDemandOf } from "../budget/endpoint-cost.ts";
 import { CacheBudget } from "../cache/budget/cache-budget.ts";
 import { ClusterCache } from "../cache/cluster-cache.ts";
 import { ConfigMapWatcher, type ConfigMapWatcherOptions } from "../cache/config-map-watcher.ts";
@@ -30,7 +30,7 @@ import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import { RecordProblems } from "../publish/record-problems.ts";
 import { serialsName, SerialStore } from "../publish/serial-store.ts";
 import { AddressCache } from "../references/addresses/address-cache.ts";
-import { dnsReplicasIn, readySiblings, type DnsReplica } from "../replicas/dns-replicas.ts";
+import { dnsReplicasIn, otherReplicas, readySiblings, type DnsReplica } from "../replicas/dns-replicas.ts";
 import { Leadership } from "../replicas/leadership.ts";
 import {
   replicaQuery,
@@ -65,6 +65,8 @@ export interface Sources {
   readonly leadership: Leadership;
   /** This cluster's replicas, including this one. */
   readonly replicas: () => readonly DnsReplica[];
+  /** The DNS endpoints of the other replicas, ready or not. */
+  readonly otherReplicas: () => readonly Endpoint[];
   /** The DNS endpoints of the other ready replicas. */
   readonly siblings: () => readonly Endpoint[];
   readonly queryReplica: QueryReplica;
@@ -111,7 +113,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     new CacheBudget(runtime, {
       limits: config.budget,
       exemptNamespace: namespace,
-      staticBytesOf,
+      staticDemandOf,
       events,
       geoTags: [geoTag, ...peerGeoTags],
     });
@@ -288,6 +290,7 @@ export function createSources(runtime: Runtime, options: OperatorOptions, tasks:
     events,
     leadership,
     replicas,
+    otherReplicas: () => otherReplicas(replicas(), options.hostname),
     siblings,
     queryReplica,
     queryReplicaText,

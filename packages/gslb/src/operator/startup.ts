@@ -422,7 +422,7 @@ async function waitForPeers(
       clock.sleep(timeoutMs, signal).catch(() => {}),
     ]),
   ]);
-  // Other replicas and clusters still answer with the targets of a peer that is restarting.
+  // Copy a restarting peer's targets first, so that this replica answers like the others.
   await restartSharing.catchUp();
 }
 

@@ -30,7 +30,7 @@ export type MonitorInput =
       readonly verdict: Verdict;
     }
   | { readonly seen: "query failed"; readonly sentAtMs: number }
-  /** Another cluster has seen the peer announce a restart. The window then lasts for at least `ms`. */
+  /** Another cluster or replica has seen the peer announce a restart. The window then lasts for at least `ms`. */
   | { readonly seen: "restart confirmed"; readonly ms: number }
   | { readonly seen: "relayed contact"; readonly contact: RelayedContact }
   | { readonly seen: "rolled back" | "closed" };

@@ -152,7 +152,7 @@ export class PeerMonitor {
   }
 
   /**
-   * Reports that another cluster has seen the peer announce a restart. The window then lasts for at least `ms`.
+   * Reports that another cluster or replica has seen the peer announce a restart. The window then lasts for at least `ms`.
    *
    * @returns false if this cluster grants no restart windows
    */

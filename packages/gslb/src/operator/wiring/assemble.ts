@@ -128,7 +128,7 @@ export function assembleOperator(
       ...sources,
       tasks,
       publisher,
-      ownPod: options.hostname,
+      windowMs: 1000 * (config.restartWindowSeconds ?? 0),
     }),
     history: assembleHistory(runtime, options, { ...sources, ...reconcilers, tasks, publisher }),
     delegation,

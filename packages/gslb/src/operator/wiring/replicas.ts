@@ -4,7 +4,7 @@ import type { AnswerMonitor } from "../../agreement/answer-monitor.ts";
 import { canonicalName } from "../../names/dns-name.ts";
 import type { ZonePublisher } from "../../publish/zone-publisher.ts";
 import { ApiContact } from "../../replicas/api-contact.ts";
-import { dnsServiceIn, expectedReplicasIn, otherReplicas } from "../../replicas/dns-replicas.ts";
+import { dnsServiceIn, expectedReplicasIn } from "../../replicas/dns-replicas.ts";
 import { NotifyForwarder } from "../../replicas/notify-forwarder.ts";
 import { ReplicaSurvey } from "../../replicas/replica-survey.ts";
 import { SiblingIntroductions } from "../../replicas/sibling-introductions.ts";
@@ -33,6 +33,7 @@ interface Inputs extends Pick<
   | "leadership"
   | "standings"
   | "replicas"
+  | "otherReplicas"
   | "queryReplica"
   | "serials"
 > {
@@ -44,7 +45,7 @@ interface Inputs extends Pick<
 
 export function assembleReplicas(
   runtime: Runtime,
-  { client, config, authority, dnsClient, hostname }: OperatorOptions,
+  { client, config, authority, dnsClient }: OperatorOptions,
   {
     cache,
     fleet,
@@ -53,6 +54,7 @@ export function assembleReplicas(
     leadership,
     standings,
     replicas,
+    otherReplicas,
     queryReplica,
     serials,
     snapshot,
@@ -73,7 +75,7 @@ export function assembleReplicas(
     dnsClient,
     contact,
     token: () => dnsServiceIn(cache, namespace)?.metadata.uid,
-    cached: () => otherReplicas(replicas(), hostname),
+    cached: otherReplicas,
   });
   const forwarder = new NotifyForwarder(runtime, { peers, dnsClient, tasks, replicas: servers });
   const monitor = new SiblingMonitor(runtime, {
