@@ -27,6 +27,8 @@ export interface ApplyRequest {
 const lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration";
 /** The manager assigned to the existing fields of an object that has no `managedFields`. */
 const untrackedManager = "before-first-apply";
+/** Further conflicts are only counted, because each path repeats its parents. An error response has no room for them. */
+const conflictsLengthMax = 256 * 1024;
 
 /**
  * Merges an applied configuration into the live object (KEP-555). The manager owns the fields that it applies. Fields
@@ -140,14 +142,25 @@ function withoutServerFields(configuration: ApiObject): ApiObject {
 function conflictError(
   conflicts: readonly { readonly entry: ManagerEntry; readonly fields: FieldSet }[],
 ): Error {
+  const count = conflicts.reduce((sum, { fields }) => sum + fields.size, 0);
+  let lengthLeft = conflictsLengthMax;
   const all = conflicts
-    .map(({ entry, fields }) => ({ manager: managerText(entry), paths: [...fields.paths()].map(pathText) }))
-    .sort((a, b) => (a.manager < b.manager ? -1 : 1));
+    .map(({ entry, fields }) => ({ manager: managerText(entry), fields }))
+    .sort((a, b) => (a.manager < b.manager ? -1 : 1))
+    .flatMap(({ manager, fields }) => {
+      const paths: string[] = [];
+      for (const path of fields.paths()) {
+        if (lengthLeft < 0) break;
+        paths.push(pathText(path));
+        lengthLeft -= paths.at(-1)!.length;
+      }
+      return paths.length > 0 ? { manager, paths } : [];
+    });
   const causes: readonly StatusCause[] = all.flatMap(({ manager, paths }) =>
     paths.map((field) => ({ reason: "FieldManagerConflict", message: `conflict with ${manager}`, field })),
   );
   const text =
-    causes.length === 1
+    count === 1
       ? `conflict with ${all[0]?.manager ?? ""}: ${causes[0]?.field ?? ""}`
       : all
           .flatMap(({ manager, paths }) => [
@@ -157,7 +170,7 @@ function conflictError(
           .join("\n");
   return applyConflict(
     causes,
-    `Apply failed with ${causes.length} ${causes.length === 1 ? "conflict" : "conflicts"}: ${text}`,
+    `Apply failed with ${count} ${count === 1 ? "conflict" : "conflicts"}: ${text}`,
   );
 }
 

@@ -103,7 +103,7 @@ export interface FieldChanges {
 export function compareFields(old: ApiObject, now: ApiObject, schema: StructuralSchema): FieldChanges {
   const removed = new FieldSetBuilder();
   const set = storableSet();
-  compare(asJson(old), asJson(now), { schema, removed, set });
+  compare(asJson(old), asJson(now), { schema, removed, set, depth: 0 });
   return { removed: managed(removed.build()), set: managed(set.build()) };
 }
 
@@ -111,18 +111,29 @@ interface Comparison {
   readonly schema: StructuralSchema | undefined;
   readonly removed: FieldSetBuilder;
   readonly set: FieldSetBuilder;
+  readonly depth: number;
 }
 
-function compare(old: Json, now: Json, { removed, schema, set }: Comparison): void {
+/**
+ * Down to this depth, equal values are skipped as a whole, which is much cheaper than comparing their parts. Doing that at
+ * every level would read a deep value once for each of its parents.
+ */
+const skippingDepthMax = 8;
+
+function compare(old: Json, now: Json, { removed, schema, set, depth }: Comparison): void {
   const before = partsByElement(old, schema);
   for (const [element, { part, below }] of partsByElement(now, schema)) {
     const earlier = before.get(element)?.part;
     before.delete(element);
-    if (earlier === undefined) addAll(element, part, { schema: below, into: set });
-    // Much cheaper than comparing part by part, and most of an object is unchanged.
-    else if (deepEqual(earlier, part)) continue;
-    else if (areGranular(earlier, part, below)) {
-      compare(earlier, part, { schema: below, removed: removed.below(element), set: set.below(element) });
+    const isGranular = earlier !== undefined && areGranular(earlier, part, below);
+    if ((!isGranular || depth < skippingDepthMax) && deepEqual(earlier, part)) continue;
+    if (isGranular) {
+      compare(earlier, part, {
+        schema: below,
+        removed: removed.below(element),
+        set: set.below(element),
+        depth: depth + 1,
+      });
     } else addAll(element, part, { schema: below, into: set });
   }
   for (const [element, { part, below }] of before) addAll(element, part, { schema: below, into: removed });

@@ -28,6 +28,11 @@ export class FieldSet {
     return this.members.size === 0 && this.children.size === 0;
   }
 
+  /** The number of paths. */
+  get size(): number {
+    return this.children.values().reduce((sum, child) => sum + child.size, this.members.size);
+  }
+
   child(element: PathElement): FieldSet {
     return this.children.get(element) ?? FieldSet.empty;
   }
