@@ -10,6 +10,9 @@ import type { EtcdFlags } from "./etcd-options.ts";
 /** A storage backend. `ephemeral` is `memory` without the log on disk. */
 export type StorageKind = "lmdb" | "memory" | "ephemeral";
 
+/** An eighth of this is the default limit of the history. */
+const fullHistoryMemoryBytes = 2 * 1024 ** 3;
+
 export interface EtcdChoice {
   /** If set, the objects are in etcd instead of the data folder. */
   readonly etcd?: EtcdFlags | undefined;
@@ -22,20 +25,27 @@ export async function openStorage(
   wanted: EtcdChoice & { readonly kind: StorageKind; readonly folder: string },
 ): Promise<Storage> {
   const { etcd, folder, kind, signal } = wanted;
+  const retention = retentionUnder(process.constrainedMemory());
   if (etcd !== undefined) {
     const onEmptyPrefix = (prefix: string): void => requireMigration(folder, prefix);
-    return openEtcdStorage(runtime, { ...(await readEtcdFiles(etcd)), signal, onEmptyPrefix });
+    return openEtcdStorage(runtime, { ...(await readEtcdFiles(etcd)), signal, onEmptyPrefix, retention });
   }
   // The store may now get writes that etcd lacks.
   if (hasStore(folder, kind)) await rm(migratedFile(folder, kind), { force: true });
   switch (kind) {
     case "lmdb":
-      return openLmdbStorage(runtime, { path: join(folder, "lmdb") });
+      return openLmdbStorage(runtime, { path: join(folder, "lmdb"), retention });
     case "memory":
-      return openMemoryStorage(runtime, { persistent: true });
+      return openMemoryStorage(runtime, { persistent: true, retention });
     case "ephemeral":
-      return openMemoryStorage(runtime, { persistent: false });
+      return openMemoryStorage(runtime, { persistent: false, retention });
   }
+}
+
+/** The history is held in memory and loaded at each start, so it must fit a container. @param memoryBytes 0 if there is no limit */
+export function retentionUnder(memoryBytes: number): { readonly bytesMax?: number } {
+  const isSmall = memoryBytes > 0 && memoryBytes < fullHistoryMemoryBytes;
+  return isSmall ? { bytesMax: Math.floor(memoryBytes / 8) } : {};
 }
 
 export function hasStore(folder: string, kind: StorageKind): boolean {
