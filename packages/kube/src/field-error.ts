@@ -1,9 +1,13 @@
 import { type Json, jsonText } from "./json.ts";
 import type { StatusCause } from "./status.ts";
 
+const fieldLengthMax = 1_024;
+
 /** Returns the path of a child field: `childPath("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. */
 export function childPath(parent: string, field: string): string {
-  return parent === "" ? field : `${parent}.${field}`;
+  // Every error below a field repeats its name.
+  const name = field.length > fieldLengthMax ? `${field.slice(0, fieldLengthMax)}...` : field;
+  return parent === "" ? name : `${parent}.${name}`;
 }
 
 /** Returns the path of an array item or map entry: `spec.endpoints[0]`, `metadata.labels[app]`. */

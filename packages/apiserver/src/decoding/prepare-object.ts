@@ -10,6 +10,7 @@ import {
   validateObjectMetaUpdate,
   validatePathSegmentName,
 } from "@meridian/kube";
+import { storableDefaults } from "../objects/schema-defaults.ts";
 import {
   type ApiObject,
   asJson,
@@ -31,11 +32,16 @@ export function completeObject(
 
 /** Prunes and defaults an object, as decoding does in kube-apiserver. Pure and idempotent. */
 export function defaultObject(resource: ServedResource, object: ApiObject): ApiObject {
+  return tryDefaults(resource, object) ?? asObject(resource.version.schema.prune(asJson(object)));
+}
+
+/** `undefined` if the defaults alone are too large to store. */
+function tryDefaults(resource: ServedResource, object: ApiObject): ApiObject | undefined {
   const { schema } = resource.version;
   const { custom, rules } = resource.definition;
   const pruned = schema.prune(asJson(object));
-  const defaulted = asObject(custom ? schema.applyDefaults(pruned) : pruned);
-  return rules.defaults?.(defaulted) ?? defaulted;
+  const defaulted = custom ? storableDefaults(schema, pruned) : asObject(pruned);
+  return defaulted && (rules.defaults?.(defaulted) ?? defaulted);
 }
 
 /**
@@ -45,11 +51,17 @@ export function defaultObject(resource: ServedResource, object: ApiObject): ApiO
  * @throws StatusError 413.
  */
 export function defaultWithinLimit(resource: ServedResource, object: ApiObject, old?: ApiObject): ApiObject {
-  const defaulted = defaultObject(resource, object);
-  if (bytesLeft(defaulted, valueBytesMax) >= 0 || bytesLeft(old, valueBytesMax) < 0) return defaulted;
+  const defaulted = tryDefaults(resource, object);
+  if (isStorable(defaulted)) return defaulted;
+  if (old !== undefined && !(isStorable(old) && tryDefaults(resource, old) !== undefined))
+    return defaulted ?? defaultObject(resource, object);
   throw requestEntityTooLarge(
     `limit is ${valueBytesMax} bytes for an object with its defaults; split the object`,
   );
+}
+
+function isStorable(object: ApiObject | undefined): object is ApiObject {
+  return object !== undefined && bytesLeft(object, valueBytesMax) >= 0;
 }
 
 /** Subtracts a low estimate of a value's size in JSON, and stops below zero. `managedFields` are not final yet. */
@@ -111,7 +123,7 @@ function errorsOf(resource: ServedResource, object: ApiObject, options: Validate
   const schemaCauses = resource.version.schema.validate(
     asJson(object),
     custom && old !== undefined ? asJson(old) : undefined,
-    statusOnly ? { onlyFields: ["status"] } : {},
+    { isLimited: true, ...(statusOnly && { onlyFields: ["status"] }) },
   );
   return [
     ...validateObjectMeta(object.metadata, { namespaced, validateName: nameValidators[rules.nameRule] }),

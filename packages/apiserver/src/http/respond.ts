@@ -7,6 +7,9 @@ import { type AcceptedForm, plainJson } from "./negotiation.ts";
 import type { Warnings } from "./warnings.ts";
 
 const encoder = new TextEncoder();
+/** Writing YAML blocks every other request. This allows about 100,000 values, or a few MB of text. */
+const yamlCostMax = 16_000_000;
+const yamlValueCost = 100;
 
 /** Builds a response in the negotiated format. */
 export function respond(
@@ -15,8 +18,22 @@ export function respond(
   options: { readonly form?: AcceptedForm; readonly warnings?: Warnings | undefined } = {},
 ): HttpResponse {
   const form = options.form ?? plainJson;
-  const text = form.syntax === "yaml" ? stringify(value) : `${encodeJson(value)}\n`;
+  // JSON is valid YAML, and takes a hundredth of the time.
+  const isBlockStyle = form.syntax === "yaml" && yamlCostLeft(value, 0, yamlCostMax) >= 0;
+  const text = isBlockStyle ? stringify(value) : `${encodeJson(value)}\n`;
   return respondText(status, text, { contentType: form.contentType, warnings: options.warnings });
+}
+
+/** Subtracts the cost of writing a value as indented YAML, and stops below zero. Each level copies and indents the text below it. */
+function yamlCostLeft(value: unknown, depth: number, cost: number): number {
+  let left = cost - yamlValueCost - depth * depth;
+  if (typeof value === "string") return left - depth * value.length;
+  if (typeof value !== "object" || value === null) return left;
+  for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+    if (left < 0) break;
+    left = yamlCostLeft(item, depth + 1, left - depth * String(key).length);
+  }
+  return left;
 }
 
 export function respondText(

@@ -2,7 +2,6 @@
 import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import {
   type ApiObject,
-  asJson,
   asObject,
   type ResourceDefinition,
   type ServedResource,
@@ -11,6 +10,7 @@ import {
 } from "../resource/definition.ts";
 import type { StorageEvent, StoredRecord } from "../storage/storage.ts";
 import { resourceVersionOf } from "./resource-version.ts";
+import { prunedAndDefaulted } from "./schema-defaults.ts";
 
 /** Returns the records with their values in the resource's version. Calls the webhook at most once. @throws StatusError 429, 500. */
 export async function convertRecords(
@@ -97,5 +97,5 @@ function normalized(definition: ResourceDefinition, object: ApiObject): ApiObjec
   const schema = definition.versions.find(
     ({ name }) => object.apiVersion === `${definition.group}/${name}`,
   )?.schema;
-  return schema === undefined ? object : asObject(schema.applyDefaults(schema.prune(asJson(object))));
+  return schema === undefined ? object : prunedAndDefaulted(schema, object);
 }

@@ -11,6 +11,7 @@ import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import type { StoredRecord } from "../storage/storage.ts";
 import { type ObjectJson, objectJsonOf } from "./object-json.ts";
 import { resourceVersionOf } from "./resource-version.ts";
+import { prunedAndDefaulted } from "./schema-defaults.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -126,6 +127,8 @@ function withDefaults(resource: ServedResource, object: ApiObject): ApiObject {
   const { custom, rules } = resource.definition;
   const { schema } = resource.version;
   // A built-in object keeps the unknown fields that an older version accepted, until its next update.
-  const defaulted = asObject(schema.applyDefaults(custom ? schema.prune(asJson(object)) : asJson(object)));
+  const defaulted = custom
+    ? prunedAndDefaulted(schema, object)
+    : asObject(schema.applyDefaults(asJson(object)));
   return rules.defaults?.(defaulted) ?? defaulted;
 }

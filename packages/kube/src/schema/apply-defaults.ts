@@ -1,24 +1,30 @@
 import { type Json, type JsonObject, isJsonArray, isJsonObject, ownField, setField } from "../json.ts";
 import { type SchemaNode, fieldNode } from "./schema-node.ts";
 
+/** How many characters of JSON the defaults may still add. Below zero, defaulting stops, and its result is incomplete. */
+export interface Room {
+  lengthLeft: number;
+}
+
 /**
  * Applies schema defaults recursively, including inside default values. A missing field is defaulted only if its parent
  * exists. A `null` in a non-nullable field is replaced by the default, or removed if there is none. Idempotent, and
  * returns the same reference if nothing changes.
  */
-export function applyDefaults(value: Json, node: SchemaNode): Json {
-  if (isJsonArray(value)) return defaultItems(value, node);
-  return isJsonObject(value) ? defaultFields(value, node) : value;
+export function applyDefaults(value: Json, node: SchemaNode, room: Room): Json {
+  if (room.lengthLeft < 0) return value;
+  if (isJsonArray(value)) return defaultItems(value, node, room);
+  return isJsonObject(value) ? defaultFields(value, node, room) : value;
 }
 
-function defaultItems(items: readonly Json[], node: SchemaNode): Json {
+function defaultItems(items: readonly Json[], node: SchemaNode, room: Room): Json {
   const itemNode = node.items;
   if (itemNode === undefined) return items;
   let copy: Json[] | undefined;
   items.forEach((item, index) => {
     // A null item without a default is kept, because removing it would shift the other indexes.
-    const present = item === null && isReplaceable(itemNode) ? defaultOf(itemNode) : item;
-    const defaulted = applyDefaults(present ?? item, itemNode);
+    const present = item === null && isReplaceable(itemNode) ? takeDefault(itemNode, room) : item;
+    const defaulted = applyDefaults(present ?? item, itemNode, room);
     if (defaulted === item) return;
     copy ??= [...items];
     copy[index] = defaulted;
@@ -26,7 +32,7 @@ function defaultItems(items: readonly Json[], node: SchemaNode): Json {
   return copy ?? items;
 }
 
-function defaultFields(object: JsonObject, node: SchemaNode): JsonObject {
+function defaultFields(object: JsonObject, node: SchemaNode, room: Room): JsonObject {
   const result: Record<string, Json> = {};
   let changed = false;
   for (const name of Object.keys(object)) {
@@ -36,21 +42,20 @@ function defaultFields(object: JsonObject, node: SchemaNode): JsonObject {
       setField(result, name, value);
       continue;
     }
-    const present = value === null && isReplaceable(child) ? defaultOf(child) : value;
+    const present = value === null && isReplaceable(child) ? takeDefault(child, room) : value;
     if (present === undefined) {
       changed = true;
       continue;
     }
-    const defaulted = applyDefaults(present, child);
+    const defaulted = applyDefaults(present, child, room);
     changed ||= defaulted !== value;
     setField(result, name, defaulted);
   }
-  for (const [name, child] of node.properties) {
+  for (const [name, child] of node.defaulted) {
     if (ownField(object, name) !== undefined) continue;
-    const value = defaultOf(child);
-    if (value === undefined) continue;
     changed = true;
-    setField(result, name, applyDefaults(value, child));
+    room.lengthLeft -= name.length + '"":'.length;
+    setField(result, name, applyDefaults(takeDefault(child, room)!, child, room));
   }
   return changed ? result : object;
 }
@@ -61,4 +66,7 @@ function defaultFields(object: JsonObject, node: SchemaNode): JsonObject {
 const isReplaceable = ({ schema, preservesUnknownFields, intOrString }: SchemaNode): boolean =>
   schema.nullable !== true && (schema.type !== undefined || intOrString || !preservesUnknownFields);
 
-const defaultOf = (node: SchemaNode): Json | undefined => node.schema.default;
+function takeDefault({ schema, defaultLength }: SchemaNode, room: Room): Json | undefined {
+  room.lengthLeft -= defaultLength;
+  return schema.default;
+}

@@ -9,7 +9,8 @@ import { type SchemaNode, compileNode } from "./schema-node.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";
-import { validateValue } from "./validate-value.ts";
+import { type BudgetedContext, validateValue } from "./validate-value.ts";
+import { ValidationBudget } from "./validation-budget.ts";
 
 /** Options for `compileSchema`. */
 export interface CompileSchemaOptions {
@@ -26,6 +27,8 @@ export interface ValidateOptions {
    * Validates only these top-level fields; the status subresource passes `["status"]`. CEL rules are not restricted.
    */
   readonly onlyFields?: readonly string[];
+  /** For untrusted values: stops after about 1,000 errors, and rejects a value that takes too long to validate. */
+  readonly isLimited?: boolean;
 }
 
 /** A compiled structural schema that can be reused across requests. Its functions do not modify their arguments. */
@@ -38,6 +41,8 @@ export interface CompiledSchema {
   readonly unknownFields: (value: Json) => string[];
   /** Applies defaults and handles nulls as kube-apiserver does. Returns the same reference if nothing changes. */
   readonly applyDefaults: (value: Json) => Json;
+  /** Like `applyDefaults`, but returns `undefined` as soon as the defaults add over `lengthMax` characters of JSON. */
+  readonly applyDefaultsWithin?: (value: Json, lengthMax: number) => Json | undefined;
   /**
    * Returns the field errors in this order: schema keywords, embedded metadata, duplicate list items, CEL rules. If
    * `old` is given, transition rules run and unchanged values are not revalidated (validation ratcheting). Use
@@ -66,11 +71,16 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
       ),
   });
 
-  function validate(value: Json, old?: Json, { onlyFields }: ValidateOptions = {}): StatusCause[] {
-    const causes =
+  function validate(
+    value: Json,
+    old?: Json,
+    { onlyFields, isLimited = false }: ValidateOptions = {},
+  ): StatusCause[] {
+    const causes = ValidationBudget.run({ path: "", isLimited }, (budget) =>
       onlyFields === undefined
-        ? validateAll(value, root, old)
-        : validateSome(value, root, { old, onlyFields });
+        ? validateAll(value, root, { path: "", old, budget })
+        : validateSome(value, root, { old, onlyFields, budget }),
+    );
     if (rules === undefined && brokenRules.length === 0) return causes;
     if (causes.some(({ reason }) => blockingReasons.has(reason ?? ""))) return [...causes, rulesSkipped];
     if (rules === undefined) return [...causes, ...brokenRules];
@@ -85,36 +95,36 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
       prune(value, { ...context, report: (path) => void paths.push(path) });
       return paths;
     },
-    applyDefaults: (value) => applyDefaults(value, root),
+    applyDefaults: (value) => applyDefaults(value, root, { lengthLeft: Infinity }),
+    applyDefaultsWithin(value, lengthMax) {
+      const room = { lengthLeft: lengthMax };
+      const defaulted = applyDefaults(value, root, room);
+      return room.lengthLeft < 0 ? undefined : defaulted;
+    },
     validate,
   };
 }
 
-function validateAll(value: Json, root: SchemaNode, old: Json | undefined): StatusCause[] {
+function validateAll(value: Json, node: SchemaNode, context: BudgetedContext): StatusCause[] {
   return [
-    ...validateValue(value, root, { path: "", old }),
-    ...validateEmbedded(value, root, ""),
-    ...validateLists(value, root, { path: "", old }),
+    ...validateValue(value, node, context),
+    ...validateEmbedded(value, node, context),
+    ...validateLists(value, node, context),
   ];
 }
 
 function validateSome(
   value: Json,
   root: SchemaNode,
-  { old, onlyFields }: { readonly old: Json | undefined; readonly onlyFields: readonly string[] },
+  { old, onlyFields, budget }: Omit<BudgetedContext, "path"> & { readonly onlyFields: readonly string[] },
 ): StatusCause[] {
-  if (!isJsonObject(value)) return validateValue(value, root, { path: "" });
+  if (!isJsonObject(value)) return validateValue(value, root, { path: "", budget });
   const oldFields = old !== undefined && isJsonObject(old) ? old : {};
   return onlyFields.flatMap((name) => {
     const field = ownField(value, name);
     const node = root.properties.get(name);
     if (field === undefined || node === undefined) return [];
-    const context = { path: name, old: ownField(oldFields, name) };
-    return [
-      ...validateValue(field, node, context),
-      ...validateEmbedded(field, node, name),
-      ...validateLists(field, node, context),
-    ];
+    return validateAll(field, node, { path: name, old: ownField(oldFields, name), budget });
   });
 }
 

@@ -9,6 +9,7 @@ import type { StructuralSchema } from "./structural-schema.ts";
 import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";
 import { validateValue } from "./validate-value.ts";
+import { ValidationBudget } from "./validation-budget.ts";
 
 /** Checks that each default in a schema is valid against its own node, including CEL rules, and has no unknown fields. */
 export function validateDefaults(schema: StructuralSchema, path: string): StatusCause[] {
@@ -28,11 +29,11 @@ function validateDefault(schema: StructuralSchema, path: string): StatusCause[] 
   const node = compileNode(schema);
   const pruned = prune(value, { node, path, isResource: node.embedsResource });
   if (!deepEqual(pruned, value)) return [invalidValue(path, value, "must not have unknown fields")];
-  const causes = [
-    ...validateValue(value, node, { path }),
-    ...validateEmbedded(value, node, path),
+  const causes = ValidationBudget.run({ path, isLimited: true }, (budget) => [
+    ...validateValue(value, node, { path, budget }),
+    ...validateEmbedded(value, node, { path, budget }),
     ...validateLists(value, node, { path }),
-  ];
+  ]);
   if (causes.length > 0) return causes;
   // `validateRuleSchemas` reports the rules that do not compile.
   const rules = compileRules(node, { isResource: false, onProblem: () => {} });

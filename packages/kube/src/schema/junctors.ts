@@ -1,24 +1,18 @@
 import { invalidValue } from "../field-error.ts";
-import type { Json } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import type { SchemaNode } from "./schema-node.ts";
-
-export interface JunctorContext {
-  readonly path: string;
-  /** `validateValue`, passed in because the two functions are mutually recursive. */
-  readonly validate: (value: Json, node: SchemaNode, context: { readonly path: string }) => StatusCause[];
-}
 
 /**
  * Validates a value against `allOf`, `anyOf`, `oneOf` and `not`. If no branch of `anyOf` or `oneOf` matches, the errors
  * of the closest branch are included, because they show what to fix. Ratcheting does not apply inside branches.
+ *
+ * @param check validates the value against one branch
  */
 export function validateJunctors(
-  value: Json,
   node: SchemaNode,
-  { path, validate }: JunctorContext,
+  path: string,
+  check: (branch: SchemaNode) => StatusCause[],
 ): StatusCause[] {
-  const check = (branch: SchemaNode): StatusCause[] => validate(value, branch, { path });
   const causes: StatusCause[] = [];
   const junctorFailed = (rule: string): void => {
     causes.push(invalidValue("", "", `${JSON.stringify(path)} must ${rule}`));

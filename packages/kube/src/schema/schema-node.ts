@@ -1,3 +1,5 @@
+import { jsonText } from "../json.ts";
+import { compileEnum, type EnumValues } from "./enum-values.ts";
 import { type Pattern, compilePattern } from "./pattern.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
@@ -8,6 +10,10 @@ import type { StructuralSchema } from "./structural-schema.ts";
 export interface SchemaNode {
   readonly schema: StructuralSchema;
   readonly properties: ReadonlyMap<string, SchemaNode>;
+  /** The properties that have a default. */
+  readonly defaulted: readonly (readonly [name: string, node: SchemaNode])[];
+  /** The length of the node's own default as JSON, or 0. */
+  readonly defaultLength: number;
   /** The node's `additionalProperties`: a schema, `true` ("anything"), `false` ("nothing") or unset. */
   readonly additional: SchemaNode | "anything" | "nothing" | undefined;
   readonly items: SchemaNode | undefined;
@@ -16,6 +22,7 @@ export interface SchemaNode {
   readonly embedsResource: boolean;
   readonly intOrString: boolean;
   readonly pattern: Pattern | undefined;
+  readonly enum: EnumValues | undefined;
   readonly allOf: readonly SchemaNode[];
   readonly anyOf: readonly SchemaNode[];
   readonly oneOf: readonly SchemaNode[];
@@ -32,11 +39,14 @@ export function compileNode(schema: StructuralSchema, depth: number = 0): Schema
   }
   const compile = (child: StructuralSchema): SchemaNode => compileNode(child, depth + 1);
   const { additionalProperties: additional } = schema;
+  const properties = Object.entries(schema.properties ?? {}).map(
+    ([name, child]) => [name, compile(child)] as const,
+  );
   return {
     schema,
-    properties: new Map(
-      Object.entries(schema.properties ?? {}).map(([name, child]) => [name, compile(child)]),
-    ),
+    properties: new Map(properties),
+    defaulted: properties.filter(([, child]) => child.schema.default !== undefined),
+    defaultLength: schema.default === undefined ? 0 : jsonText(schema.default).length,
     additional:
       typeof additional === "object"
         ? compile(additional)
@@ -52,6 +62,7 @@ export function compileNode(schema: StructuralSchema, depth: number = 0): Schema
     intOrString: schema["x-kubernetes-int-or-string"] === true,
     pattern:
       schema.pattern === undefined || schema.pattern === "" ? undefined : compilePattern(schema.pattern),
+    enum: schema.enum && compileEnum(schema.enum),
     allOf: (schema.allOf ?? []).map(compile),
     anyOf: (schema.anyOf ?? []).map(compile),
     oneOf: (schema.oneOf ?? []).map(compile),

@@ -5,27 +5,35 @@ import { validateObjectMeta } from "../object-meta-validation.ts";
 import type { StatusCause } from "../status.ts";
 import { objectMetaSchema } from "./object-meta-schema.ts";
 import { type SchemaNode, compileNode, fieldNode } from "./schema-node.ts";
-import { validateValue } from "./validate-value.ts";
+import { type BudgetedContext, validateValue } from "./validate-value.ts";
 
 const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);
 
 /** Validates the `apiVersion`, `kind` and `metadata` of embedded objects (`x-kubernetes-embedded-resource`). */
-export function validateEmbedded(value: Json, node: SchemaNode, path: string): StatusCause[] {
+export function validateEmbedded(
+  value: Json,
+  node: SchemaNode,
+  { path, budget }: BudgetedContext,
+): StatusCause[] {
   if (isJsonArray(value)) {
     const itemNode = node.items;
     if (itemNode === undefined) return [];
-    return value.flatMap((item, index) => validateEmbedded(item, itemNode, `${path}[${index}]`));
+    return value.flatMap((item, index) =>
+      validateEmbedded(item, itemNode, { path: `${path}[${index}]`, budget }),
+    );
   }
   if (!isJsonObject(value)) return [];
-  const own = node.embedsResource ? validateResource(value, path) : [];
+  const own = node.embedsResource ? budget.spendOn(validateResource(value, { path, budget })) : [];
   const below = Object.keys(value).flatMap((name) => {
     const child = fieldNode(node, name);
-    return child === undefined ? [] : validateEmbedded(value[name] ?? null, child, childPath(path, name));
+    return child === undefined
+      ? []
+      : validateEmbedded(value[name] ?? null, child, { path: childPath(path, name), budget });
   });
   return [...own, ...below];
 }
 
-function validateResource(object: JsonObject, path: string): StatusCause[] {
+function validateResource(object: JsonObject, { path, budget }: BudgetedContext): StatusCause[] {
   const causes: StatusCause[] = [];
   for (const field of ["apiVersion", "kind"]) {
     const value = ownField(object, field);
@@ -36,7 +44,7 @@ function validateResource(object: JsonObject, path: string): StatusCause[] {
   const metadata = ownField(object, "metadata");
   if (metadata === undefined) return causes;
   const at = childPath(path, "metadata");
-  const typeCauses = validateValue(metadata, objectMetaNode, { path: at });
+  const typeCauses = validateValue(metadata, objectMetaNode, { path: at, budget });
   if (typeCauses.length > 0) return [...causes, ...typeCauses];
   const rules = { namespaced: false, path: at };
   // An embedded object is often a template, so its name and namespace are optional.

@@ -1,21 +1,26 @@
 import { canonicalJson } from "../canonical-json.ts";
 import { deepEqual } from "../deep-equal.ts";
-import { invalidType, invalidValue, notSupported, required, tooLong, tooMany } from "../field-error.ts";
 import {
-  type Json,
-  type JsonObject,
-  isJsonArray,
-  isJsonObject,
-  jsonText,
-  jsonTypeOf,
-  ownField,
-} from "../json.ts";
+  childPath,
+  invalidType,
+  invalidValue,
+  itemPath,
+  notSupported,
+  required,
+  tooLong,
+  tooMany,
+} from "../field-error.ts";
+import { type Json, type JsonObject, isJsonArray, isJsonObject, jsonTypeOf, ownField } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { correlatedItems } from "./correlated-item.ts";
 import { validateJunctors } from "./junctors.ts";
 import { type SchemaNode, fieldNode } from "./schema-node.ts";
 import { validateNumber } from "./validate-number.ts";
+import type { ValidationBudget } from "./validation-budget.ts";
 import { matchesFormat, isBase64 } from "./value-formats.ts";
+
+/** A match can take as long as one scan of the text for every so many characters of the pattern. */
+const patternLengthPerScan = 16;
 
 /** The field path of a value and, on update, its old value. */
 export interface ValueContext {
@@ -26,24 +31,35 @@ export interface ValueContext {
   readonly old?: Json | undefined;
 }
 
+export interface BudgetedContext extends ValueContext {
+  readonly budget: ValidationBudget;
+}
+
 /** Validates a value against the schema's keywords. Errors are in field order and use kube-apiserver's messages. */
-export function validateValue(value: Json, node: SchemaNode, context: ValueContext): StatusCause[] {
-  if (context.old !== undefined && deepEqual(value, context.old)) return [];
-  const typed = validateType(value, node, context.path);
-  if (value === null)
-    return [...typed, ...(typed.length === 0 ? validateEnum(value, node, context.path) : [])];
+export function validateValue(value: Json, node: SchemaNode, context: BudgetedContext): StatusCause[] {
+  const { path, old, budget } = context;
+  budget.spend(1);
+  if (old !== undefined && deepEqual(value, old)) return [];
+  const typed = budget.spendOn(validateType(value, node, path));
+  if (value === null) return typed.length > 0 ? typed : validateEnum(value, node, context);
   return [
     ...typed,
-    ...validateJunctors(value, node, { path: context.path, validate: validateValue }),
+    ...budget.spendOn(
+      validateJunctors(node, path, (branch) => validateValue(value, branch, { path, budget })),
+    ),
     ...validateKeywords(value, node, context),
   ];
 }
 
-function validateKeywords(value: Json, node: SchemaNode, context: ValueContext): StatusCause[] {
-  const causes = validateEnum(value, node, context.path);
-  if (typeof value === "string") return [...validateString(value, node, context.path), ...causes];
+function validateKeywords(value: Json, node: SchemaNode, context: BudgetedContext): StatusCause[] {
+  const { path, budget } = context;
+  const causes = validateEnum(value, node, context);
+  if (typeof value === "string") {
+    budget.spend(0, value.length * (1 + (node.schema.pattern?.length ?? 0) / patternLengthPerScan));
+    return [...budget.spendOn(validateString(value, node, path)), ...causes];
+  }
   if (typeof value === "number" || typeof (value as unknown) === "bigint") {
-    return [...validateNumber(Number(value), node.schema, context.path), ...causes];
+    return [...budget.spendOn(validateNumber(Number(value), node.schema, path)), ...causes];
   }
   if (isJsonArray(value)) return [...validateItems(value, node, context), ...causes];
   return isJsonObject(value) ? [...causes, ...validateFields(value, node, context)] : causes;
@@ -59,10 +75,9 @@ function validateType(value: Json, node: SchemaNode, path: string): StatusCause[
   return [invalidType(path, actual, detail)];
 }
 
-function validateEnum(value: Json, { schema }: SchemaNode, path: string): StatusCause[] {
-  if (schema.enum === undefined || schema.enum.some((allowed) => deepEqual(allowed, value))) return [];
-  const supported = schema.enum.map((each) => (typeof each === "string" ? each : jsonText(each)));
-  return [notSupported(path, value, supported)];
+function validateEnum(value: Json, node: SchemaNode, { path, budget }: BudgetedContext): StatusCause[] {
+  if (node.enum === undefined || node.enum.has(value)) return [];
+  return budget.spendOn([notSupported(path, value, node.enum.listed)]);
 }
 
 function validateString(text: string, { schema, pattern }: SchemaNode, path: string): StatusCause[] {
@@ -91,17 +106,21 @@ function codePoints(text: string): number {
   return count;
 }
 
-function validateItems(items: readonly Json[], node: SchemaNode, context: ValueContext): StatusCause[] {
-  const { path, old } = context;
+function validateItems(
+  items: readonly Json[],
+  node: SchemaNode,
+  { path, old, budget }: BudgetedContext,
+): StatusCause[] {
   const { minItems, maxItems, uniqueItems } = node.schema;
   const causes: StatusCause[] = [];
   if (node.items !== undefined) {
     const itemNode = node.items;
     const correlated = correlatedItems(old, node.schema);
-    items.forEach((item, index) => {
-      for (const cause of validateValue(item, itemNode, { path: `${path}[${index}]`, old: correlated(item) }))
-        causes.push(cause);
-    });
+    for (let index = 0; index < items.length && causes.length < budget.causesMax; index++) {
+      const item = items[index]!;
+      const itemContext = { path: itemPath(path, index), old: correlated(item), budget };
+      for (const cause of validateValue(item, itemNode, itemContext)) causes.push(cause);
+    }
   }
   if (maxItems !== undefined && items.length > maxItems) causes.push(tooMany(path, items.length, maxItems));
   if (minItems !== undefined && items.length < minItems) {
@@ -118,18 +137,24 @@ function hasDuplicates(items: readonly Json[]): boolean {
   return new Set(items.map(canonicalJson)).size < items.length;
 }
 
-function validateFields(object: JsonObject, node: SchemaNode, context: ValueContext): StatusCause[] {
-  const { path, old } = context;
+function validateFields(
+  object: JsonObject,
+  node: SchemaNode,
+  { path, old, budget }: BudgetedContext,
+): StatusCause[] {
   const { minProperties, maxProperties } = node.schema;
   const oldObject = old !== undefined && isJsonObject(old) ? old : {};
-  const at = (name: string): string => (path === "" ? name : `${path}.${name}`);
+  const at = (name: string): string => childPath(path, name);
   const names = Object.keys(object);
-  const causes: StatusCause[] = [];
-  for (const name of node.required) if (!Object.hasOwn(object, name)) causes.push(required(at(name)));
+  // A field that is not visited costs a fraction of a step.
+  budget.spend(0, 4 * (names.length + node.required.length));
+  const missing = node.required.filter((name) => !Object.hasOwn(object, name));
+  const causes = budget.spendOn(missing.map((name) => required(at(name))));
   for (const name of names) {
+    if (causes.length >= budget.causesMax) break;
     const child = fieldNode(node, name);
     if (child !== undefined) {
-      const fieldContext = { path: at(name), old: ownField(oldObject, name) };
+      const fieldContext = { path: at(name), old: ownField(oldObject, name), budget };
       for (const cause of validateValue(object[name] ?? null, child, fieldContext)) causes.push(cause);
     } else if (node.additional === "nothing") {
       causes.push(invalidValue(at(name), "", `${at(name)} in body is a forbidden property`));

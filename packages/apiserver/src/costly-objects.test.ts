@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parse } from "yaml";
+import { definitionsPath, TestApi, widget, widgetDefinition, widgetsPath } from "./testdata/test-api.ts";
+
+const anyFields = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
+const listOf = (items: object) => ({ type: "object", properties: { list: { type: "array", items } } });
+const definitionOf = (spec: object) =>
+  widgetDefinition({ schema: { openAPIV3Schema: { type: "object", properties: { spec } } } }) as {
+    spec: object;
+  };
+const nested = (depth: number, value: unknown): Record<string, unknown> => ({
+  a: depth === 1 ? value : nested(depth - 1, value),
+});
+
+async function startWith(spec: object): Promise<TestApi> {
+  const api = await TestApi.start();
+  await api.given(definitionsPath, definitionOf(spec));
+  await api.advance(10);
+  return api;
+}
+
+test("an object that a new default makes too large can be read, finalized and corrected", async () => {
+  await using api = await startWith(listOf({ type: "object" }));
+  const spec = { list: Array(2_000).fill({}) };
+  await api.given(widgetsPath, { ...widget("w", spec), metadata: { name: "w", finalizers: ["a.test/b"] } });
+  const text = "x".repeat(4_000);
+  const changed = definitionOf(
+    listOf({ type: "object", properties: { text: { type: "string", default: text } } }),
+  );
+  await api.merge(`${definitionsPath}/widgets.example.com`, { spec: changed.spec });
+  await api.advance(10);
+
+  assert.deepEqual((await api.get(`${widgetsPath}/w`)).body["spec"], spec);
+  assert.equal((await api.post(widgetsPath, widget("new", spec))).status, 413);
+  assert.equal((await api.merge(`${widgetsPath}/w`, { metadata: { finalizers: null } })).status, 200);
+  const corrected = await api.merge(`${widgetsPath}/w`, { spec: { list: [{}] } });
+  assert.deepEqual(corrected.body["spec"], { list: [{ text }] });
+  assert.equal((await api.merge(`${widgetsPath}/w`, { spec })).status, 413);
+});
+
+test("the validation of a custom resource stops after 1,000 errors", async () => {
+  await using api = await startWith(listOf({ type: "string" }));
+  const { body } = await api.post(widgetsPath, widget("w", { list: Array(5_000).fill(1) }));
+  assert.match(String(body["message"]), /, and 900 more\]$/);
+});
+
+test("a YAML response is indented unless that is too costly, and has the same value either way", async () => {
+  await using api = await startWith(anyFields);
+  for (const [name, spec, start] of [
+    ["small", nested(100, [1, "a\nb"]), "apiVersion: "],
+    ["deep", nested(100, Array(2_000).fill(1)), '{"apiVersion"'],
+    ["lines", nested(100, "a\n".repeat(100_000)), '{"apiVersion"'],
+  ] as const) {
+    await api.given(widgetsPath, widget(name, spec));
+    const response = await api.send("GET", `${widgetsPath}/${name}`, {
+      headers: { accept: "application/yaml" },
+    });
+    const text = new TextDecoder().decode(response.body as Uint8Array);
+    assert.equal(response.headers["content-type"], "application/yaml");
+    assert.equal(text.slice(0, start.length), start);
+    assert.deepEqual(parse(text).spec, spec);
+  }
+});
+
+test("deep conflicts are all counted, and unchanged fields beside them are no conflict", async () => {
+  await using api = await startWith(anyFields);
+  const applyAs = (manager: string, value: number) => {
+    const fields = Object.fromEntries(Array.from({ length: 3_000 }, (_, index) => [`f${index}`, value]));
+    const spec = nested(100, { ...fields, same: { list: [1], text: "a" } });
+    return api.apply(`${widgetsPath}/w?fieldManager=${manager}`, widget("w", spec));
+  };
+  assert.equal((await applyAs("one", 1)).status, 201);
+  const { body } = await applyAs("two", 2);
+  assert.match(
+    String(body["message"]),
+    /^Apply failed with 3000 conflicts: conflicts with "one":\n- \.spec\.a/,
+  );
+});
