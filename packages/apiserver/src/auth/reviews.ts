@@ -14,12 +14,14 @@ import { identifyToken } from "./authenticate.ts";
 
 /** Users without any role may create some reviews, and the response repeats the spec. */
 const reviewBytesMax = 256 * 1024;
+/** Enough for a user with thousands of groups. The limit for other bodies would let anyone block the server for seconds. */
+const yamlTokensMax = 10_000;
 
 /** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 413, 422. */
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const { kind } = request.resource.definition;
   const apiVersion = servedApiVersion(request.resource);
-  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http).value));
+  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http, yamlTokensMax).value));
   if (encodeJson(spec ?? {}).length > reviewBytesMax)
     throw requestEntityTooLarge(`limit is ${reviewBytesMax} for the spec of a ${kind}`);
   const status = await statusOf(context, request, spec);

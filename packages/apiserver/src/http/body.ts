@@ -20,14 +20,15 @@ const bodyTypes = ["application/json", "application/yaml"];
 /**
  * Decodes a request body according to its content type: JSON, YAML or, for built-in kinds, protobuf.
  *
+ * @param tokensMax the limit for a YAML body
  * @throws StatusError 400, 413, 415.
  */
-export function decodeBody(request: HttpRequest): DecodedJson {
+export function decodeBody(request: HttpRequest, tokensMax: number = yamlTokensMax): DecodedJson {
   const contentType = request.headers["content-type"];
   const type =
     contentType === undefined || contentType === "" ? "application/json" : parseMediaType(contentType).type;
   if (type === "application/json") return decodeJsonText(bodyText(request));
-  if (type === "application/yaml") return decodeYamlText(bodyText(request));
+  if (type === "application/yaml") return decodeYamlText(bodyText(request), tokensMax);
   if (type === "application/vnd.kubernetes.protobuf") return decodeProtobuf(request);
   throw unsupportedMediaType(bodyTypes);
 }
@@ -65,7 +66,7 @@ export function decodeJsonText(text: string): DecodedJson {
 }
 
 /** Decodes YAML to the same value as the equivalent JSON. @throws StatusError 400. */
-export function decodeYamlText(text: string): DecodedJson {
+export function decodeYamlText(text: string, tokensMax: number = yamlTokensMax): DecodedJson {
   const first = /\S/.exec(text)?.[0];
   if (first === "{" || first === "[") {
     try {
@@ -75,7 +76,7 @@ export function decodeYamlText(text: string): DecodedJson {
     }
   }
   try {
-    const root = readYaml(text, { keepDuplicateKeys: true, tokensMax: yamlTokensMax });
+    const root = readYaml(text, { keepDuplicateKeys: true, tokensMax });
     // Round-trip through JSON to apply the same limits as for a JSON body.
     return { ...decodeJsonText(encodeJson(yamlToJson(root))), duplicateKeys: duplicateKeys(root) };
   } catch (error) {

@@ -240,6 +240,17 @@ test("YAML with too many values is rejected before it is parsed, and the same ob
   assert.equal((await post(`{${fields}}`)).status, 201);
 });
 
+test("a review, which needs no role, has a lower limit for YAML", async () => {
+  await using api = await TestApi.start();
+  const post = (count: number) =>
+    api.request("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {
+      body: `spec:\n  nonResourceAttributes: {path: /, verb: get}\n  groups: [${"a,".repeat(count)}a]`,
+      contentType: "application/yaml",
+    });
+  assert.equal((await post(4_000)).status, 201);
+  assert.match(String((await post(6_000)).body["message"]), /exceeds the limit of 10000 .* use JSON$/);
+});
+
 test("an error response stays small, however many or long the invalid values are", async () => {
   await using api = await TestApi.start();
   const labels = Object.fromEntries(Array.from({ length: 5_000 }, (_, index) => [`-${index}`, ""]));
