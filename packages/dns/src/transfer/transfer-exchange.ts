@@ -197,8 +197,9 @@ async function receive(
   } catch (error) {
     if (watchdog.signal.aborted) throw error;
     const isTooLarge = reader.isOverLimit || (error instanceof DnsError && error.code === "TooLarge");
-    // If only an IXFR is too large, the zone itself may fit.
-    if (isTooLarge && reader.isWhole) return { kind: "broken", reason: dnsErrorText(error), isTooLarge };
+    // If only an IXFR is too large, the zone itself may fit. The reader cannot tell if the first message is over a limit.
+    const isWhole = reader.isWhole || transfer.haveSerial === undefined;
+    if (isTooLarge && isWhole) return { kind: "broken", reason: dnsErrorText(error), isTooLarge };
     return broken(
       error instanceof Error && error.name === "NetworkError" ? error.message : dnsErrorText(error),
     );

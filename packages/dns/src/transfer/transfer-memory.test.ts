@@ -218,3 +218,19 @@ test("the process's memory is measured throughout a transfer, a save and a load"
   await open([at(9)], { memory, copyFolder: "zones" });
   assertMeasured("load");
 });
+
+for (const limits of [{ recordsMax: 10 }, { octetsMax: 400 }])
+  test(`a first message over ${Object.keys(limits).join()} is reported as too large, also after an IXFR`, async () => {
+    const { sim, node, logs, open } = setup();
+    const zone = makeZone();
+    await primaryNode(sim, 2, zone);
+    const transfers = new ZoneTransferClient(node.runtime, limits);
+    const loaded = await open([at(2)], { transfers });
+    await sim.run({ until: () => loaded.zone.ready, untilMs: 5_000 });
+    for (let index = 0; index < 20; index++) putLarge(zone, index, 1);
+    loaded.takeNotify({ from: at(2) });
+    const empty = await open([at(2)], { transfers });
+    await sim.run({ untilMs: sim.nowMs + 3_000 });
+    assert.deepEqual([loaded.zone.ready, loaded.isOversized, empty.isOversized], [true, true, true]);
+    assert.equal(logs.filter(({ message }) => message.endsWith("transfer that is too large")).length, 2);
+  });
