@@ -44,3 +44,10 @@ test("compiling pauses while a wide network is merged with a database", async ()
     (await pausesOf({ database })) + 1,
   );
 });
+
+test("locations with the same tags share one list", async () => {
+  const database = new MmdbFile(bytesOf(networksOf(100, 100)));
+  const map = mapOf({ "10.0.0.0/8": "a,".repeat(1_000) });
+  const { tags, locationCount } = await compileGeo({ fields, database, map });
+  assert.deepEqual([locationCount, tags.byteLength], [102, 4 * (2 * 102 + 1_000)]);
+});

@@ -27,6 +27,7 @@ interface Place {
   readonly tags: readonly string[];
 }
 
+const noTags: readonly string[] = [];
 const countryField = "country.iso_code";
 const continentField = "continent.code";
 const subdivisionField = "subdivisions.0.iso_code";
@@ -58,7 +59,8 @@ export async function compileGeo(
   pause: Pause = async () => {},
 ): Promise<GeoState> {
   const wanted = [...new Set([...fields, ...placeFields(map)])];
-  const places = new PlaceTable(wanted.length);
+  const tagLists = new TagListTable();
+  const places = new PlaceTable(wanted.length, tagLists);
   const mapNodes = map?.networks.reduce((sum, { prefix }) => sum + prefix, 0) ?? 0;
   const builder = new TrieBuilder(mapNodes + (database?.nodeCount ?? 0));
   const imported =
@@ -66,7 +68,10 @@ export async function compileGeo(
       ? { v4: ~0, v6: ~0 }
       : await importMmdb(builder, database, {
           leafOf: (recordAt) =>
-            places.add({ values: wanted.map((path) => database.field(recordAt, path.split("."))), tags: [] }),
+            places.add({
+              values: wanted.map((path) => database.field(recordAt, path.split("."))),
+              tags: noTags,
+            }),
           pause,
         });
   const withNetworks = async (lower: TrieReference, octetCount: 4 | 16): Promise<TrieReference> => {
@@ -75,7 +80,7 @@ export async function compileGeo(
   };
   const v4 = await withNetworks(imported.v4, 4);
   const v6 = await withNetworks(withEmbeddings(builder, imported.v6, v4), 16);
-  const locations = new LocationTable(fields, { wanted, map });
+  const locations = new LocationTable(fields, { wanted, map, tagLists });
   const { trie, roots } = await builder.freeze([v4, v6], {
     leafOf: (place) => locations.of(places.at(place)),
     pause,
@@ -141,18 +146,35 @@ async function networkTrie(
   return root;
 }
 
+/** Interns lists of tags, so that a long one is stored once however many locations have it. */
+class TagListTable {
+  /** The `geoTagId`s of each list. */
+  readonly lists: (readonly number[])[] = [];
+  readonly #numbers = new Map<string, number>();
+  readonly #ofList = new WeakMap<readonly string[], number>();
+
+  of(tags: readonly string[]): number {
+    return this.#ofList.getOrInsertComputed(tags, () => {
+      const ids = tags.map(geoTagId);
+      return this.#numbers.getOrInsertComputed(ids.join(), () => this.lists.push(ids) - 1);
+    });
+  }
+}
+
 /** Interns places as integer IDs. ID 0 is the unknown place. */
 class PlaceTable {
   readonly #places: Place[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #joined = new Map<string, number>();
+  readonly #tagLists: TagListTable;
 
-  constructor(width: number) {
-    this.add({ values: Array<undefined>(width).fill(undefined), tags: [] });
+  constructor(width: number, tagLists: TagListTable) {
+    this.#tagLists = tagLists;
+    this.add({ values: Array<undefined>(width).fill(undefined), tags: noTags });
   }
 
   add(place: Place): number {
-    const key = JSON.stringify([place.values.map((value) => value ?? null), place.tags]);
+    const key = JSON.stringify([place.values.map((value) => value ?? null), this.#tagLists.of(place.tags)]);
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
     this.#numbers.set(key, this.#places.length);
@@ -179,19 +201,30 @@ class LocationTable {
   readonly #numbers = new Map<string, number>();
   readonly #ofPlace = new Map<Place, number>();
   readonly #values: number[] = [];
-  readonly #tags: (readonly number[])[] = [];
+  /** The number of each location's list in `#tagLists`. */
+  readonly #tags: number[] = [];
+  readonly #tagLists: TagListTable;
   readonly #fields: readonly string[];
   readonly #wanted: readonly string[];
   readonly #map: GeoMap | undefined;
 
   constructor(
     fields: readonly string[],
-    { wanted, map }: { readonly wanted: readonly string[]; readonly map: GeoMap | undefined },
+    {
+      wanted,
+      map,
+      tagLists,
+    }: {
+      readonly wanted: readonly string[];
+      readonly map: GeoMap | undefined;
+      readonly tagLists: TagListTable;
+    },
   ) {
     this.#fields = fields;
     this.#wanted = wanted;
     this.#map = map;
-    this.of({ values: wanted.map(() => undefined), tags: [] });
+    this.#tagLists = tagLists;
+    this.of({ values: wanted.map(() => undefined), tags: noTags });
   }
 
   of(place: Place): number {
@@ -202,22 +235,21 @@ class LocationTable {
 
   share(): Pick<GeoState, "values" | "tags" | "fieldCount" | "locationCount"> {
     const locationCount = this.#tags.length;
-    const starts: number[] = [];
-    const flat: number[] = [];
-    for (const tags of this.#tags) {
-      starts.push(locationCount + 1 + flat.length);
-      flat.push(...tags);
-    }
-    starts.push(locationCount + 1 + flat.length);
+    const { lists } = this.#tagLists;
+    const starts = [2 * locationCount];
+    for (const { length } of lists) starts.push(starts.at(-1)! + length);
+    const tags = new Int32Array(new SharedArrayBuffer(4 * starts.at(-1)!));
+    for (const [location, list] of this.#tags.entries()) tags.set(starts.slice(list, list + 2), 2 * location);
+    for (const [list, ids] of lists.entries()) tags.set(ids, starts[list]);
     const values = shared(this.#values);
-    return { values, tags: shared([...starts, ...flat]), fieldCount: this.#fields.length, locationCount };
+    return { values, tags: tags.buffer, fieldCount: this.#fields.length, locationCount };
   }
 
   #add(place: Place): number {
     const value = (path: string): string | undefined => place.values[this.#wanted.indexOf(path)];
     const values = this.#fields.map((path) => geoTagId(value(path) ?? ""));
-    const tags = this.#tagsOf(place, value).map(geoTagId);
-    const key = `${values.join()} ${tags.join()}`;
+    const tags = this.#tagLists.of(this.#tagsOf(place, value));
+    const key = `${values.join()} ${tags}`;
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
     this.#numbers.set(key, this.#tags.length);
@@ -237,7 +269,7 @@ class LocationTable {
       map.countries.get(`${code(countryField)}-${code(subdivisionField)}`) ??
       map.countries.get(code(countryField)) ??
       map.continents.get(code(continentField));
-    return found ?? (values.every((each) => each === undefined) ? map.unknown : []);
+    return found ?? (values.every((each) => each === undefined) ? map.unknown : noTags);
   }
 }
 

@@ -129,3 +129,16 @@ test("a list of tags is limited, and its aliases share it", () => {
   const map = parseGeoMap("unknown: &tags eu, us\ncountries: { DE: *tags }").map!;
   assert.equal(map.countries.get("DE"), map.unknown);
 });
+
+test("the tags of all lists are limited, and equal lists count once", () => {
+  const mapOf = (lists: number): string =>
+    `networks:\n${Array.from({ length: 260 }, (_, at) => `  10.0.${at >> 8}.${at & 255}: ${"a,".repeat(1_999)}t${at % lists}\n`).join("")}`;
+  assert.equal(parseGeoMap(mapOf(250)).map?.networks.length, 260);
+  assert.deepEqual(parseGeoMap(mapOf(251)).problems, [
+    {
+      line: 252,
+      message:
+        "the distinct lists of geo tags exceed the limit of 500000 tags in total; shorten them, or use the same list for more networks",
+    },
+  ]);
+});

@@ -39,6 +39,8 @@ export type GeoMapResult =
 const problemsMax = 100;
 /** A query may be compared with every tag of its location. */
 const tagListLengthMax = 4096;
+/** The size limit of YAML counts `eu, us` as one value, but each tag takes memory. */
+const tagsMax = 500_000;
 const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "SA"];
 /** The fields of a network that are looked up in a section. */
 const sectionByField: ReadonlyMap<string, string> = new Map([
@@ -95,6 +97,7 @@ class MapReader {
   readonly #warnings: GeoMapProblem[] = [];
   /** Equal lists are shared, because an alias can repeat a long one for every network. */
   readonly #tagLists = new Map<string, readonly string[]>();
+  #tagCount = 0;
 
   read(root: YamlNode): GeoMap {
     const networks = new Map<string, MappedNetwork>();
@@ -171,13 +174,24 @@ class MapReader {
       this.#report(entry, `${field} has more than ${tagListLengthMax} characters of geo tags; list fewer`);
       return [];
     }
-    const tags = this.#tagLists.getOrInsertComputed(text, () => splitList(text));
+    const tags = this.#tagLists.getOrInsertComputed(text, () => this.#splitTags(text, entry));
     // After a colon, it makes YAML read a field and its value as one string.
     if (tags.some((tag) => tag.includes("\u00a0")))
       this.#report(entry, `${field} has a non-breaking space (U+00A0); replace it with a plain space`);
     else if (tags.length > 0 && items.every(({ kind }) => kind === "scalar")) return tags;
     else this.#report(entry, `${field} must be a geo tag or a list of geo tags, such as [eu, us]`);
     return [];
+  }
+
+  /** @throws YamlError, to stop reading */
+  #splitTags(text: string, { line }: YamlEntry): readonly string[] {
+    const tags = splitList(text);
+    this.#tagCount += tags.length;
+    if (this.#tagCount <= tagsMax) return tags;
+    throw new YamlError(
+      line,
+      `the distinct lists of geo tags exceed the limit of ${tagsMax} tags in total; shorten them, or use the same list for more networks`,
+    );
   }
 
   /** Returns `value`, and reports a key that was already set to something else. */

@@ -121,7 +121,8 @@ export class GeoWatcher implements AsyncDisposable {
       return;
     const known = [...new Set(policies.flatMap(({ groups = [] }) => groups.map(({ tag }) => tag)))];
     const tags = geoMapTags(map).filter((tag) => parseChoice(tag, known) === undefined);
-    if (tags.length > 0) this.#runtime.log.warn("the geo map has tags that match no group", { tags, known });
+    if (tags.length > 0)
+      this.#runtime.log.warn("the geo map has tags that match no group", { tags: tags.slice(0, 100), known });
   }
 }
 

@@ -91,7 +91,9 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
         loaded = database;
         const tags = map === undefined ? [] : geoMapTags(map).filter((tag) => /[\s;]/.test(tag));
         if (tags.length > 0)
-          runtime.log.warn("the geo map has tags that look like lists; use commas", { tags });
+          runtime.log.warn("the geo map has tags that look like lists; use commas", {
+            tags: tags.slice(0, 100),
+          });
         for (const { line, message } of map?.warnings ?? [])
           runtime.log.warn("the geo map has an invalid code", { line, problem: message });
         if (this.#availability !== undefined) this.#updateAvailability({ hasNewData: true });
