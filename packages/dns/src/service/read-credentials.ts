@@ -2,7 +2,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText, messageOf, systemCodeOf, type Logger, type TlsServerIdentity } from "@meridian/runtime";
-import { readInputFile } from "@meridian/runtime/node";
+import { readCredentialFile } from "@meridian/runtime/node";
 import {
   foldNameText,
   keyFromFiles,
@@ -80,7 +80,7 @@ export async function readCredentials(
 /** Reads a text file, or appends the error to `problems`. */
 async function readNamed(file: NamedFile, problems: string[]): Promise<string | undefined> {
   try {
-    return decodeText(await readInputFile(file.path), { lossy: true });
+    return decodeText(await readCredentialFile(file.path), { lossy: true });
   } catch (error) {
     problems.push(unreadable(file, error));
     return undefined;
@@ -132,9 +132,11 @@ async function readCookies(file: NamedFile, problems: string[]): Promise<CookieS
   const text = await readNamed(file, problems);
   if (text === undefined) return undefined;
   const lines = text
-    .split("\n")
-    .map((line) => line.replace(/#.*/, "").trim())
-    .filter((line) => line !== "");
+    .matchAll(/[^\n]+/g)
+    .map(([line]) => line.replace(/#.*/, "").trim())
+    .filter((line) => line !== "")
+    .take(cookieSecretsMax + 1)
+    .toArray();
   const [active, ...accepted] = lines.map((line) => Uint8Array.from(Buffer.from(line, "hex")));
   if (
     active === undefined ||
@@ -208,7 +210,7 @@ export async function readSigningKeys(
   const foreign: ForeignKey[] = [];
   for (const file of foreignKeys) {
     const text = await readNamed(file, problems);
-    if (text !== undefined) foreign.push(...readForeignKeys(file, { text, problems }));
+    for (const key of text === undefined ? [] : readForeignKeys(file, { text, problems })) foreign.push(key);
   }
   if (problems.length > before) return undefined;
   if (own.length > 0) return { own, foreign };
@@ -229,7 +231,9 @@ function readForeignKeys(
   )) {
     const [flags = 0, protocol = 0, algorithm = 0] = match.slice(1, 4).map(Number);
     const key = Buffer.from(match[4]!.replace(/\s/g, ""), "base64");
-    const dnskey = Uint8Array.of(flags >>> 8, flags & 0xff, protocol, algorithm, ...key);
+    const dnskey = new Uint8Array(
+      Buffer.concat([Uint8Array.of(flags >>> 8, flags & 0xff, protocol, algorithm), key]),
+    );
     keys.push({ dnskey, wantsDs: (flags & 1) !== 0 });
   }
   if (keys.length === 0)

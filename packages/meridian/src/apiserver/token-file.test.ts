@@ -26,6 +26,7 @@ for (const [text, message] of [
   ["token,user,uid\ns3cret,ann,1\n", /^f:1: this is a header row/],
   ["s3cret,ann,1,dev,ops\n", /^f:1: put several groups in one pair of quotes/],
   ["s3cret,ann,1\ns3cret,bob,2\n", /^f:2: duplicate token/],
+  ["\n\n# a\n\ns3cret,,1", /^f:5: the user name is empty/],
   ["s3cret,,1\n", /^f:1: the user name is empty/],
 ] as const)
   test(`the token file ${JSON.stringify(text)} is refused without its token`, () => {
@@ -38,4 +39,14 @@ for (const [text, message] of [
 
 test("a missing token file is reported as missing", async () => {
   await assert.rejects(readTokenFile("no/such/tokens.csv"), /no\/such\/tokens\.csv: no such file/);
+});
+
+test("a line, the number of tokens and the file's size are limited", async () => {
+  const rows = Array.from({ length: 100_001 }, (_, index) => `${index},ann,1\n`).join("");
+  assert.throws(() => parseTokenFile(rows, "f"), /f:100001: .*limit of 100000 tokens/);
+  assert.throws(
+    () => parseTokenFile(`a,ann,1${",".repeat(65_536)}`, "f"),
+    /f:1: .*limit of 65536 characters/,
+  );
+  await assert.rejects(readTokenFile("/dev/zero"), /\/dev\/zero .*limit of 4 MiB; make it smaller/);
 });

@@ -11,6 +11,9 @@ const tokenPattern = /^[\x21-\x7e]+$/;
  * that it is reported instead of being accepted as a token.
  */
 const rowPattern = /^[^,]*(,"?[\w:.@/+-]*"?){2}(,|$)|^[^;]+(;[\w:.@/+-]*){2};("|system:)/;
+/** Each field takes far more memory than its text. */
+const lineLengthMax = 65_536;
+const tokensMax = 100_000;
 const csvForm = 'token,user,uid,"group1,group2"';
 
 /** The identity of a token that is given without a user. */
@@ -34,10 +37,15 @@ export function parseTokenFile(text: string, path: string): readonly TokenIdenti
   const whole = text.trim();
   if (tokenPattern.test(whole) && !rowPattern.test(whole)) return [administrator(whole)];
   const identities = new Map<string, TokenIdentity>();
-  for (const [index, line] of text.split("\n").entries()) {
+  let lineNumber = 0;
+  // Splitting would hold all lines in memory at once.
+  for (const [line] of text.matchAll(/(?<=^|\n)[^\n]*/g)) {
+    lineNumber++;
     // Spreadsheets save an empty row as commas.
     if (/^[\s,]*$|^\s*#/.test(line)) continue;
-    const invalid = (cause: string): Error => new MeridianError("BadFile", `${path}:${index + 1}: ${cause}`);
+    const invalid = (cause: string): Error => new MeridianError("BadFile", `${path}:${lineNumber}: ${cause}`);
+    if (line.length > lineLengthMax)
+      throw invalid(`the line exceeds the limit of ${lineLengthMax} characters; shorten it`);
     const fields = csvFields(line);
     if (fields === undefined) throw invalid(`misplaced quote; write lines of the form ${csvForm}`);
     const [token = "", username = "", , groups = "", ...extra] = fields;
@@ -50,6 +58,8 @@ export function parseTokenFile(text: string, path: string): readonly TokenIdenti
     if (extra.some((field) => field !== ""))
       throw invalid(`put several groups in one pair of quotes: ${csvForm}`);
     if (identities.has(token)) throw invalid("duplicate token; keep one line");
+    if (identities.size === tokensMax)
+      throw invalid(`the file exceeds the limit of ${tokensMax} tokens; list fewer`);
     identities.set(token, { token, username, groups: splitList(groups) });
   }
   if (identities.size > 0) return [...identities.values()];

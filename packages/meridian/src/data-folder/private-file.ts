@@ -1,7 +1,7 @@
 import { open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { decodeText, systemCodeOf } from "@meridian/runtime";
-import { readInputFile } from "@meridian/runtime/node";
+import { readCredentialFile } from "@meridian/runtime/node";
 import { MeridianError } from "../meridian-error.ts";
 
 /** The error codes of a missing file. Files in `/proc` give ESRCH if the process is gone. */
@@ -10,7 +10,7 @@ const absent: readonly string[] = ["ENOENT", "ENOTDIR", "ESRCH"];
 /** Reads a text file. Returns `undefined` if it does not exist. @throws MeridianError `BadFile` */
 export async function readTextIfPresent(path: string): Promise<string | undefined> {
   try {
-    return decodeText(await readInputFile(path), { lossy: true });
+    return decodeText(await readCredentialFile(path), { lossy: true });
   } catch (error) {
     const code = systemCodeOf(error);
     if (absent.includes(code)) return undefined;

@@ -188,3 +188,9 @@ test("every operator variable also has a flag and a file key, and all names are 
   for (const names of [known, settingDefinitions.map(({ flag }) => flag), settingDefinitions.map(settingKey)])
     assert.equal(new Set(names).size, settingDefinitions.length);
 });
+
+test("a value in the file is limited in length", () => {
+  assert.deepEqual(read({ file: `extGslbClustersGeoTags: ${"a,".repeat(500_000)}a` }).problems, [
+    "settings.yaml:1 extGslbClustersGeoTags: exceeds the limit of 1000000 characters; shorten it",
+  ]);
+});

@@ -69,6 +69,9 @@ const byKey: ReadonlyMap<string, SettingDefinition> = new Map(
   settingDefinitions.map((definition) => [settingKey(definition).toLowerCase(), definition]),
 );
 
+/** Lists are split at commas, which the size limit of YAML does not count. */
+const valueLengthMax = 1_000_000;
+
 /** `undefined` if the file is not valid YAML. */
 function fileSettings({ path, text }: SettingsFile, problems: string[]): readonly FileSetting[] | undefined {
   let root: YamlNode;
@@ -94,6 +97,10 @@ function fileSettings({ path, text }: SettingsFile, problems: string[]): readonl
       return [];
     }
     const value = valueText(definition, node);
+    if (typeof value === "string" && value.length > valueLengthMax) {
+      problems.push(`${origin}: exceeds the limit of ${valueLengthMax} characters; shorten it`);
+      return [];
+    }
     if (typeof value === "string") return [{ definition, value, origin }];
     problems.push(`${origin}: must be ${value.must}`);
     return [];

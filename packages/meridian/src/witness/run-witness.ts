@@ -7,7 +7,7 @@ import {
   type WitnessConfig,
 } from "@meridian/gslb/internal/witness";
 import { formatEndpoint, messageOf, untilAborted, type Endpoint } from "@meridian/runtime";
-import { nodeRuntime, readInputFile } from "@meridian/runtime/node";
+import { nodeRuntime, readCredentialFile } from "@meridian/runtime/node";
 import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
@@ -97,7 +97,7 @@ async function readKeys(file: string): Promise<readonly TsigKey[]> {
     );
   let keys: readonly TsigKey[];
   try {
-    keys = parseTsigKeyFile(await readInputFile(file));
+    keys = parseTsigKeyFile(await readCredentialFile(file));
   } catch (error) {
     throw invalid(messageOf(error));
   }

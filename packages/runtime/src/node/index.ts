@@ -6,7 +6,7 @@
 
 export { nodeRuntime } from "./node-runtime.ts";
 export { nodeLocalSystem } from "./node-local-system.ts";
-export { readInputFile } from "./read-input-file.ts";
+export { readCredentialFile, readInputFile } from "./read-input-file.ts";
 export { consoleLogger } from "./console-logger.ts";
 export type { ConsoleLoggerOptions } from "./console-logger.ts";
 export { HugePages } from "./mmsg/huge-pages.ts";

@@ -83,3 +83,7 @@ test("a database needs free memory, and a certificate is read without any", asyn
   await assert.rejects(file.read({ isText: false }), /too little of the memory limit of 1 MiB is free/);
   assert.equal((await file.read()).length, 5);
 });
+
+test("a key or certificate has the size limit of credentials", async () => {
+  await assert.rejects(watchedFile("/dev/zero").read(), /exceeds the limit of 4 MiB/);
+});

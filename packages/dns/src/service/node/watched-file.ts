@@ -1,6 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
 import { systemCodeOf } from "@meridian/runtime";
-import { readInputFile } from "@meridian/runtime/node";
+import { readCredentialFile, readInputFile } from "@meridian/runtime/node";
 import { DnsError } from "../../dns-error.ts";
 import type { WatchedFile } from "../../index.ts";
 import { hasRoom, processMemory } from "./process-memory.ts";
@@ -30,15 +30,16 @@ export function watchedFile(path: string): WatchedFile {
       }
     },
     async read(options) {
+      // Without options, the file is a key or certificate, whose renewal must not fail near the memory limit.
+      if (options === undefined) return readCredentialFile(path);
       const stats = await stat(path);
       // A GeoIP database may exceed the limit for input files, but a device may never end.
-      if (options?.isText === true || !stats.isFile()) return readInputFile(path);
+      if (options.isText || !stats.isFile()) return readInputFile(path);
       const neededMiB =
-        processMiB + Math.floor(((options?.heldBytes ?? 0) + loadFactor * stats.size) / 2 ** 20);
+        processMiB + Math.floor(((options.heldBytes ?? 0) + loadFactor * stats.size) / 2 ** 20);
       if (neededMiB > Math.max(processMiB, (process.constrainedMemory() || Infinity) / 2 ** 20))
         throw new RangeError(`a file of this size needs a memory limit of at least ${neededMiB} MiB`);
-      // Without options, the file is a certificate, whose renewal must not fail near the limit.
-      if (options !== undefined) checkMemory(stats.size);
+      checkMemory(stats.size);
       return readFile(path);
     },
   };
