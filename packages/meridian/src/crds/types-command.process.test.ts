@@ -104,3 +104,9 @@ test("an invalid CRD is reported with its field, and nothing is generated", () =
     assert.match(stderr, message);
   }
 });
+
+test("standard input has the size limit of a file", () => {
+  const { status, stderr } = run("../main.js", ["types", "-"], " ".repeat(32 * 2 ** 20 + 1));
+  assert.equal(status, 1);
+  assert.match(stderr, /standard input .*exceeds the limit of 32 MiB; make it smaller/);
+});

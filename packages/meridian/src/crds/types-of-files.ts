@@ -1,6 +1,5 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { buffer } from "node:stream/consumers";
 import {
   causesText,
   defaultCustomResourceDefinition,
@@ -9,6 +8,8 @@ import {
   validateCustomResourceDefinition,
   type CustomResourceDefinition,
 } from "@meridian/kube";
+import { messageOf } from "@meridian/runtime";
+import { readInputFile } from "@meridian/runtime/node";
 import { MeridianError } from "../meridian-error.ts";
 import { crdError, distinctCrds, parseCrds, readCrds, type FoundCrd } from "./read-crds.ts";
 
@@ -22,15 +23,19 @@ export async function typesOfFiles(
 ): Promise<string> {
   const found: FoundCrd[] = [];
   for (const path of new Set(paths))
-    found.push(...(path === "-" ? await readStandardInput() : await readCrds([path])));
+    found.push(
+      ...(path === "-" ? parseCrds(await readStandardInput(), "standard input") : await readCrds([path])),
+    );
   return generateCrdTypes(distinctCrds(found).map(validated), importFrom ?? installedKubeModule());
 }
 
-async function readStandardInput(): Promise<FoundCrd[]> {
+async function readStandardInput(): Promise<Uint8Array> {
   // The command handles SIGINT itself, so Ctrl-C would not end a read from the terminal.
   if (process.stdin.isTTY)
     throw new MeridianError("Usage", "standard input is a terminal; pipe CRDs into it");
-  return parseCrds(await buffer(process.stdin), "standard input");
+  return readInputFile(process.stdin).catch((cause: unknown) => {
+    throw new MeridianError("BadFile", `cannot read standard input (${messageOf(cause)})`, { cause });
+  });
 }
 
 /** Returns the parts of a CRD that decide the generated code. */

@@ -13,8 +13,6 @@ export interface ReadManifests {
   readonly findings: readonly ManifestFinding[];
 }
 
-const stdinBytesMax = 32 * 2 ** 20;
-
 /**
  * Reads files, folders with their subfolders, and `-` for standard input.
  *
@@ -25,7 +23,7 @@ export async function readManifests(paths: readonly string[], namespace: string)
   const all: ReadManifests[] = [];
   for (const path of new Set(paths))
     for (const file of path === "-" ? [path] : await reading(path, filesAt(path))) {
-      const content = await reading(file, file === "-" ? readStandardInput() : readInputFile(file));
+      const content = await reading(file, readInputFile(file === "-" ? process.stdin : file));
       all.push(parseManifestFile(content, { name: file === "-" ? "stdin" : file, namespace }));
     }
   return {
@@ -44,17 +42,6 @@ async function filesAt(path: string): Promise<readonly string[]> {
     else if (/\.(ya?ml|json)$/i.test(entry.name)) files.push(join(path, entry.name));
   }
   return files;
-}
-
-async function readStandardInput(): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
-    if ((length += chunk.length) > stdinBytesMax)
-      throw new RangeError("the input exceeds the limit of 32 MiB");
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 async function reading<T>(path: string, work: Promise<T>): Promise<T> {
