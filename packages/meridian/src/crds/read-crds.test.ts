@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { stringify } from "yaml";
+import { readManifests } from "../plan/read-manifests.ts";
 import { testCrd } from "../testdata/test-crd.ts";
 import { distinctCrds, parseCrds, readCrds } from "./read-crds.ts";
 
@@ -87,4 +88,16 @@ test("errors name a missing file, the subfolders of an empty folder, and both of
   await assert.rejects(readCrds([folder]), /subfolders are not read.*bases$/);
   const found = await readCrds([join(folder, "bases"), testCrd("Widget", { type: "string" })]);
   assert.throws(() => distinctCrds(found), /crds\[1\]: .* differs from the one in .*a.yaml:1/);
+});
+
+test("the files of a folder share the limit on aliases, also for plan, which stops there", async () => {
+  const text = `a: &a ${"x".repeat(2 ** 14)}\nb: [${"*a,".repeat(600)}]`;
+  const folder = await folderWith({ "a.yaml": text, "b.yaml": text, "c.yaml": text });
+  await assert.rejects(readCrds([folder]), /b.yaml:2: .*16 MiB in this and the earlier files/);
+  const { findings } = await readManifests([folder], "demo");
+  assert.deepEqual(
+    findings.map(({ origin }) => origin),
+    [join(folder, "b.yaml")],
+  );
+  assert.match(findings[0]!.message, /16 MiB in this and the earlier files/);
 });

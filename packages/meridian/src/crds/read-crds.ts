@@ -5,7 +5,7 @@ import { deepEqual, isJsonArray, isJsonObject, jsonText } from "@meridian/kube";
 import type { CustomResourceDefinition, Json } from "@meridian/kube";
 import { systemCodeOf } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
-import { readYamlDocuments, YamlError, yamlToJson } from "@meridian/runtime/yaml";
+import { readYamlDocuments, YamlError, yamlToJson, YamlUsage } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 
 /** A CRD or a list of CRDs as an object, or the path or `file:` URL of a YAML or JSON file or of a folder of them. */
@@ -27,22 +27,25 @@ const crdApiVersion = "apiextensions.k8s.io/v1";
  *
  * @throws MeridianError `BadFile`
  */
-export async function readCrds(sources: readonly CrdSource[]): Promise<FoundCrd[]> {
+export async function readCrds(
+  sources: readonly CrdSource[],
+  usage: YamlUsage = new YamlUsage(),
+): Promise<FoundCrd[]> {
   const found: FoundCrd[] = [];
   for (const [index, source] of sources.entries()) {
     const origin = `crds[${index}]`;
     // `import.meta.resolve` returns a URL as a string.
     if (source instanceof URL || (typeof source === "string" && source.startsWith("file://")))
-      found.push(...(await readPath(fileURLToPath(source))));
-    else if (typeof source === "string") found.push(...(await readPath(source)));
+      found.push(...(await readPath(fileURLToPath(source), usage)));
+    else if (typeof source === "string") found.push(...(await readPath(source, usage)));
     else found.push(...atLeastOne(crdsIn(source ?? null, origin), origin));
   }
   return found;
 }
 
 /** Parses the CRDs of one file. @throws MeridianError `BadFile` */
-export function parseCrds(content: Uint8Array, name: string): FoundCrd[] {
-  return atLeastOne(parseFile(content, name), name);
+export function parseCrds(content: Uint8Array, name: string, usage?: YamlUsage): FoundCrd[] {
+  return atLeastOne(parseFile(content, name, usage), name);
 }
 
 /** Drops repeated CRDs. @throws MeridianError `BadFile` if two of the same name differ */
@@ -62,11 +65,11 @@ export function crdError({ crd, origin }: FoundCrd, problem: string, cause?: unk
   return new MeridianError("BadFile", `${origin}: CRD ${crd.metadata.name} ${problem}`, { cause });
 }
 
-async function readPath(path: string): Promise<FoundCrd[]> {
+async function readPath(path: string, usage: YamlUsage): Promise<FoundCrd[]> {
   if (path.includes("\n"))
     throw new MeridianError("BadFile", "expected the path of a CRD file, but got text with several lines");
   if (!(await reading(path, stat(path))).isDirectory())
-    return parseCrds(await reading(path, readInputFile(path)), path);
+    return parseCrds(await reading(path, readInputFile(path)), path, usage);
 
   const entries = await reading(path, readdir(path, { withFileTypes: true }));
   // Hidden files include editors' lock files and macOS's binary `._name.yaml`.
@@ -74,7 +77,7 @@ async function readPath(path: string): Promise<FoundCrd[]> {
   const found: FoundCrd[] = [];
   const files = visible.filter((entry) => !entry.isDirectory() && /\.(ya?ml|json)$/i.test(entry.name));
   for (const file of files.map(({ name }) => join(path, name)).sort())
-    found.push(...parseFile(await reading(file, readInputFile(file)), file));
+    found.push(...parseFile(await reading(file, readInputFile(file)), file, usage));
   const subfolders = visible.filter((entry) => entry.isDirectory()).map(({ name }) => join(path, name));
   const hint = `; subfolders are not read, so name the one that you need: ${subfolders.join(", ")}`;
   return atLeastOne(found, path, subfolders.length > 0 ? hint : "");
@@ -89,9 +92,9 @@ async function reading<T>(path: string, work: Promise<T>): Promise<T> {
   }
 }
 
-function parseFile(content: Uint8Array, name: string): FoundCrd[] {
+function parseFile(content: Uint8Array, name: string, usage: YamlUsage | undefined): FoundCrd[] {
   try {
-    return readYamlDocuments(content).flatMap((document) =>
+    return readYamlDocuments(content, usage).flatMap((document) =>
       // Integers such as `maximum: 9223372036854775807` are read as bigints, but CRDs store them as floats.
       crdsIn(JSON.parse(jsonText(yamlToJson(document))) as Json, `${name}:${document.line}`),
     );

@@ -10,6 +10,7 @@ import {
 } from "@meridian/kube";
 import { messageOf } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
+import { YamlUsage } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 import { crdError, distinctCrds, parseCrds, readCrds, type FoundCrd } from "./read-crds.ts";
 
@@ -22,9 +23,12 @@ export async function typesOfFiles(
   importFrom: string | undefined,
 ): Promise<string> {
   const found: FoundCrd[] = [];
+  const usage = new YamlUsage();
   for (const path of new Set(paths))
     found.push(
-      ...(path === "-" ? parseCrds(await readStandardInput(), "standard input") : await readCrds([path])),
+      ...(path === "-"
+        ? parseCrds(await readStandardInput(), "standard input", usage)
+        : await readCrds([path], usage)),
     );
   return generateCrdTypes(distinctCrds(found).map(validated), importFrom ?? installedKubeModule());
 }

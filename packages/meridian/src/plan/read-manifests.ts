@@ -4,7 +4,7 @@ import type { ManifestFinding, PlanManifest } from "@meridian/gslb";
 import { isJsonObject, jsonText, type Json, type KubeObject } from "@meridian/kube";
 import { messageOf, systemCodeOf } from "@meridian/runtime";
 import { readInputFile } from "@meridian/runtime/node";
-import { readYamlDocuments, YamlError, yamlToJson } from "@meridian/runtime/yaml";
+import { readYamlDocuments, YamlError, yamlToJson, YamlUsage } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 
 export interface ReadManifests {
@@ -21,10 +21,13 @@ export interface ReadManifests {
  */
 export async function readManifests(paths: readonly string[], namespace: string): Promise<ReadManifests> {
   const all: ReadManifests[] = [];
+  const usage = new YamlUsage();
   for (const path of new Set(paths))
     for (const file of path === "-" ? [path] : await reading(path, filesAt(path))) {
+      // Each further file would repeat the error.
+      if (usage.isOverLimit) break;
       const content = await reading(file, readInputFile(file === "-" ? process.stdin : file));
-      all.push(parseManifestFile(content, { name: file === "-" ? "stdin" : file, namespace }));
+      all.push(parseManifestFile(content, { name: file === "-" ? "stdin" : file, namespace, usage }));
     }
   return {
     manifests: all.flatMap(({ manifests }) => manifests),
@@ -57,7 +60,11 @@ async function reading<T>(path: string, work: Promise<T>): Promise<T> {
 /** Documents that are not Kubernetes objects, such as a chart's values, are skipped. */
 export function parseManifestFile(
   content: Uint8Array,
-  { name, namespace }: { readonly name: string; readonly namespace: string },
+  {
+    name,
+    namespace,
+    usage,
+  }: { readonly name: string; readonly namespace: string; readonly usage?: YamlUsage },
 ): ReadManifests {
   const manifests: PlanManifest[] = [];
   const findings: ManifestFinding[] = [];
@@ -85,7 +92,7 @@ export function parseManifestFile(
       });
   };
   try {
-    for (const document of readYamlDocuments(content))
+    for (const document of readYamlDocuments(content, usage))
       add(JSON.parse(jsonText(yamlToJson(document))) as Json, `${name}:${document.line}`);
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;

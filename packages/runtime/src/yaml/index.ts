@@ -9,3 +9,4 @@ export type { ReadYamlOptions } from "./read-yaml.ts";
 export { YamlError } from "./yaml-error.ts";
 export { isYamlNull, yamlToJson } from "./yaml-node.ts";
 export type { YamlEntry, YamlList, YamlMap, YamlNode, YamlScalar } from "./yaml-node.ts";
+export { YamlUsage } from "./yaml-size.ts";

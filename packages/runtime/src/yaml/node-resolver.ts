@@ -2,16 +2,20 @@ import { isAlias, isMap, isNode, isPair, isScalar, isSeq, type Document, type Pa
 import { depthMax } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, YamlError } from "./yaml-error.ts";
 import type { YamlEntry, YamlNode, YamlScalar } from "./yaml-node.ts";
+import type { YamlUsage } from "./yaml-size.ts";
 
-/** How much the aliases and merge keys of one file may expand to. Each value counts as its text plus `nodeBytes`. */
+/** How much the aliases and merge keys of one file, or of those that share a `YamlUsage`, may expand to. Each value counts as its text plus `nodeBytes`. */
 const expansionBytesMax = 16 * 2 ** 20;
 const nodeBytes = 16;
+/** The memory of an empty object, with room for the garbage collector. No value takes more for its text. */
+const heldNodeBytes = 96;
 
 interface ResolverOptions {
   readonly lineAt: (offset: number) => number;
   /** Set if invalid bytes were replaced with U+FFFD. */
   readonly encodingError: { readonly reason: string } | undefined;
   readonly keepDuplicateKeys?: boolean;
+  readonly usage: YamlUsage;
 }
 
 /** A node with the size and depth that it has once its aliases are expanded. */
@@ -26,6 +30,7 @@ export class NodeResolver {
   readonly #options: ResolverOptions;
   readonly #anchors = new Map<string, Resolved>();
   #expansionBytes = 0;
+  #heldBytes = 0;
 
   constructor(options: ResolverOptions) {
     this.#options = options;
@@ -37,6 +42,13 @@ export class NodeResolver {
     return this.#resolve(contents, 1).node;
   }
 
+  /** Adds the resolved documents to the usage. A refused file is not counted, so that it does not affect the others. */
+  commitUsage(): void {
+    const { usage } = this.#options;
+    usage.expansionBytes += this.#expansionBytes;
+    usage.heldBytes += this.#heldBytes + (this.#expansionBytes / nodeBytes) * heldNodeBytes;
+  }
+
   #resolve(source: unknown, parentLine: number): Resolved {
     const line = isNode(source) && source.range ? this.#options.lineAt(source.range[0]) : parentLine;
     if (isAlias(source)) return this.#alias(source.source, line);
@@ -44,6 +56,7 @@ export class NodeResolver {
     // An anchor is undefined inside its own value, which rules out cycles.
     if (anchor !== undefined) this.#anchors.delete(anchor);
     const resolved = this.#value(source, line);
+    this.#heldBytes += resolved.node.kind === "scalar" ? 2 * resolved.bytes : heldNodeBytes;
     if (resolved.depth > depthMax)
       throw new YamlError(line, `collections are nested deeper than ${depthMax} levels`);
     if (anchor !== undefined) this.#anchors.set(anchor, resolved);
@@ -71,8 +84,15 @@ export class NodeResolver {
 
   #expand(cause: string, bytes: number, line: number): void {
     this.#expansionBytes += bytes;
-    if (this.#expansionBytes > expansionBytesMax)
-      throw new YamlError(line, `${cause} expand to more than ${expansionBytesMax / 2 ** 20} MiB`);
+    const { usage } = this.#options;
+    if (usage.expansionBytes + this.#expansionBytes <= expansionBytesMax) return;
+    const problem = `${cause} expand to more than ${expansionBytesMax / 2 ** 20} MiB`;
+    if (this.#expansionBytes > expansionBytesMax) throw new YamlError(line, problem);
+    usage.isOverLimit = true;
+    throw new YamlError(
+      line,
+      `${problem} in this and the earlier files; use fewer, or read fewer files at once`,
+    );
   }
 
   #scalar(source: Scalar | undefined, line: number): YamlScalar {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { readYaml, readYamlDocuments, updateYaml } from "./read-yaml.ts";
 import { yamlToJson } from "./yaml-node.ts";
+import { YamlUsage } from "./yaml-size.ts";
 
 const read = (input: string | Uint8Array): unknown => yamlToJson(readYaml(input));
 
@@ -148,4 +149,24 @@ test("ordered maps and very long integers are read without their quadratic check
       long,
       16,
     ]);
+});
+
+test("files with one usage share the limit on aliases, and a refused file does not count", () => {
+  const usage = new YamlUsage();
+  const aliases = (mebibytes: number): string =>
+    `a: &a ${"x".repeat(2 ** 14)}\nb: [${"*a,".repeat(64 * mebibytes)}]`;
+  assert.throws(() => readYamlDocuments(aliases(17), usage), /more than 16 MiB$/);
+  assert.equal(readYamlDocuments(aliases(9), usage).length, 1);
+  assert.equal(usage.isOverLimit, false);
+  assert.throws(() => readYamlDocuments(aliases(9), usage), /line 2: .*16 MiB in this and the earlier files/);
+  assert.equal(usage.isOverLimit, true);
+});
+
+test("the values of earlier files reduce the memory for the next one", () => {
+  const usage = new YamlUsage();
+  readYamlDocuments("[{}, abcd]", usage);
+  assert.equal(usage.heldBytes, 96 + 96 + 40);
+  usage.heldBytes = 2 ** 40;
+  assert.throws(() => readYamlDocuments("a: 1", usage), /earlier files.*read fewer files at once/);
+  assert.equal(usage.isOverLimit, true);
 });

@@ -4,7 +4,7 @@ import { NodeResolver } from "./node-resolver.ts";
 import { depthMax, findYamlDeeperThan } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, syntaxError, YamlError } from "./yaml-error.ts";
 import { isYamlNull, yamlToJson, type YamlNode } from "./yaml-node.ts";
-import { findYamlLargerThan, tokensThatFit } from "./yaml-size.ts";
+import { findYamlLargerThan, tokensThatFit, YamlUsage } from "./yaml-size.ts";
 import { linearTimeTags } from "./yaml-tags.ts";
 
 /** Options of {@link readYaml}. */
@@ -29,9 +29,14 @@ export function readYaml(input: string | Uint8Array, options: ReadYamlOptions = 
   return parseSingle(input, options)?.root ?? { kind: "scalar", line: 1, text: "", value: null };
 }
 
-/** Reads the documents of a YAML file, without the empty ones. @throws YamlError */
-export function readYamlDocuments(input: string | Uint8Array): readonly YamlNode[] {
-  return parse(input, {}).map(({ root }) => root);
+/**
+ * Reads the documents of a YAML file, without the empty ones.
+ *
+ * @param usage shared by all files whose content the caller keeps
+ * @throws YamlError
+ */
+export function readYamlDocuments(input: string | Uint8Array, usage?: YamlUsage): readonly YamlNode[] {
+  return parse(input, {}, usage).map(({ root }) => root);
 }
 
 /**
@@ -59,9 +64,13 @@ function parseSingle(input: string | Uint8Array, options: ReadYamlOptions): Pars
   throw new YamlError(second.root.line, "a second YAML document starts here; remove the --- before it");
 }
 
-function parse(input: string | Uint8Array, options: ReadYamlOptions): readonly ParsedDocument[] {
+function parse(
+  input: string | Uint8Array,
+  options: ReadYamlOptions,
+  usage = new YamlUsage(),
+): readonly ParsedDocument[] {
   const { text, encodingError } = decode(typeof input === "string" ? new TextEncoder().encode(input) : input);
-  checkSize(text, options.tokensMax ?? Infinity);
+  checkSize(text, options.tokensMax ?? Infinity, usage);
   const tooDeep = findYamlDeeperThan(text, depthMax);
   if (tooDeep !== undefined)
     throw new YamlError(tooDeep, `collections are nested deeper than ${depthMax} levels`);
@@ -84,16 +93,24 @@ function parse(input: string | Uint8Array, options: ReadYamlOptions): readonly P
       .includes("\u00a0");
     throw hasNonBreakingSpace ? nonBreakingSpaceError(line) : syntaxError(line, error.code);
   }
-  const resolver = new NodeResolver({ ...options, lineAt, encodingError });
-  return documents
-    .map((document) => ({ document, root: resolver.resolveDocument(document) }))
-    .filter(({ root }) => !isYamlNull(root));
+  const resolver = new NodeResolver({ ...options, lineAt, encodingError, usage });
+  const parsed = documents.map((document) => ({ document, root: resolver.resolveDocument(document) }));
+  resolver.commitUsage();
+  return parsed.filter(({ root }) => !isYamlNull(root));
 }
 
-function checkSize(text: string, tokensMax: number): void {
+function checkSize(text: string, tokensMax: number, usage: YamlUsage): void {
   const limit = Math.min(tokensMax, tokensThatFit());
-  const line = findYamlLargerThan(text, limit);
-  if (line === undefined) return;
+  const lineOverRest = findYamlLargerThan(text, Math.min(limit, tokensThatFit(usage.heldBytes)));
+  if (lineOverRest === undefined) return;
+  const line = usage.heldBytes === 0 ? lineOverRest : findYamlLargerThan(text, limit);
+  if (line === undefined) {
+    usage.isOverLimit = true;
+    throw new YamlError(
+      lineOverRest,
+      `this and the earlier files, which take ${Math.round(usage.heldBytes / 2 ** 20)} MiB, need more than half of the memory limit; read fewer files at once, or raise the memory limit`,
+    );
+  }
   const remedy =
     limit === tokensMax ? "make it smaller, or use JSON" : "make it smaller, or raise the memory limit";
   throw new YamlError(

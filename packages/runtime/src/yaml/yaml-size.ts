@@ -17,14 +17,24 @@ const documentTokens = 8;
 // oxlint-disable-next-line no-control-regex -- the lexer's own marks
 const withoutNode = /^[\s\u0002\u0018\u001f]/;
 
-/** The number of tokens that can be parsed in half of the memory that this process may use. */
-export function tokensThatFit(): number {
+/** What the files of one command have used so far. Files that are read with the same instance share the size limits. */
+export class YamlUsage {
+  /** What aliases and merge keys expanded to. */
+  expansionBytes = 0;
+  /** An estimate of the memory that the values take as JSON. */
+  heldBytes = 0;
+  /** Whether a file was refused because of the earlier ones. */
+  isOverLimit = false;
+}
+
+/** The number of tokens that can be parsed in half of the memory that this process may use, less `heldBytes`. */
+export function tokensThatFit(heldBytes = 0): number {
   const limitBytes = process.constrainedMemory() || Infinity;
   const heapBytes = getHeapStatistics().heap_size_limit;
   // A heap that was reduced to fit a small container holds as much as a larger one did there.
   const isFitted = heapBytes >= limitBytes / 2;
   const bytes = Math.min(limitBytes, isFitted ? Math.max(heapBytes, defaultHeapBytesMin) : heapBytes);
-  return Math.floor(bytes / 2 / tokenBytes);
+  return Math.floor((bytes / 2 - heldBytes) / tokenBytes);
 }
 
 /**
