@@ -85,7 +85,9 @@ export class RestartSharing {
     this.#repeat("follow restarts", async (zone, sessions) => {
       // One task per keeper, so that an unresponsive one delays no other.
       for (const keeper of this.#keepers(zone, sessions))
-        this.#options.tasks.start("follow restarts", async () => void (await this.#follow(keeper, sessions)));
+        this.#options.tasks.start("follow restarts", async () => {
+          await this.#follow(keeper, sessions);
+        });
     });
   }
 
