@@ -45,9 +45,11 @@ test("compiling pauses while a wide network is merged with a database", async ()
   );
 });
 
-test("locations with the same tags share one list", async () => {
-  const database = new MmdbFile(bytesOf(networksOf(100, 100)));
-  const map = mapOf({ "10.0.0.0/8": "a,".repeat(1_000) });
-  const { tags, locationCount } = await compileGeo({ fields, database, map });
-  assert.deepEqual([locationCount, tags.byteLength], [102, 4 * (2 * 102 + 1_000)]);
+test("a list of tags that too many locations repeat is refused", async () => {
+  const map = mapOf({ "10.0.0.0/8": "a,".repeat(2_000) });
+  const compile = (count: number) =>
+    compileGeo({ fields, map, database: new MmdbFile(bytesOf(networksOf(count, count))) });
+  const { tags, locationCount } = await compile(100);
+  assert.deepEqual([locationCount, tags.byteLength], [102, 4 * (103 + 101 * 2_000)]);
+  await assert.rejects(compile(2_000), /the 2002 locations have over 4000000 geo tags in total; shorten/);
 });

@@ -1,3 +1,4 @@
+import { DnsError } from "../dns-error.ts";
 import type { GeoMap } from "./geo-map.ts";
 import type { GeoNetwork } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
@@ -27,6 +28,8 @@ interface Place {
   readonly tags: readonly string[];
 }
 
+/** Each location repeats its list in `GeoState.tags`, at four bytes per tag. */
+const locationTagsMax = 4_000_000;
 const noTags: readonly string[] = [];
 const countryField = "country.iso_code";
 const continentField = "continent.code";
@@ -52,7 +55,7 @@ const embeddings: readonly { readonly head: readonly number[]; readonly prefix: 
  * Merges the database and the map into one trie per address family. Each leaf is a location that differs by `fields` or
  * tags. `pause` is awaited every few milliseconds, and is given the size of a large allocation before it happens.
  *
- * @throws DnsError `BadGeoData` if the database is corrupt
+ * @throws DnsError `BadGeoData` if the database is corrupt, or `TooLarge`
  */
 export async function compileGeo(
   { fields, database, map, trusted }: GeoInputs,
@@ -146,7 +149,7 @@ async function networkTrie(
   return root;
 }
 
-/** Interns lists of tags, so that a long one is stored once however many locations have it. */
+/** Interns lists of tags, so that a long one is held once while compiling, however many locations have it. */
 class TagListTable {
   /** The `geoTagId`s of each list. */
   readonly lists: (readonly number[])[] = [];
@@ -235,12 +238,19 @@ class LocationTable {
 
   share(): Pick<GeoState, "values" | "tags" | "fieldCount" | "locationCount"> {
     const locationCount = this.#tags.length;
-    const { lists } = this.#tagLists;
-    const starts = [2 * locationCount];
-    for (const { length } of lists) starts.push(starts.at(-1)! + length);
-    const tags = new Int32Array(new SharedArrayBuffer(4 * starts.at(-1)!));
-    for (const [location, list] of this.#tags.entries()) tags.set(starts.slice(list, list + 2), 2 * location);
-    for (const [list, ids] of lists.entries()) tags.set(ids, starts[list]);
+    const lists = this.#tags.map((list) => this.#tagLists.lists[list]!);
+    const tagCount = lists.reduce((sum, { length }) => sum + length, 0);
+    if (tagCount > locationTagsMax)
+      throw new DnsError(
+        "TooLarge",
+        `the ${locationCount} locations have over ${locationTagsMax} geo tags in total; shorten the map's lists of tags, or use fewer fields`,
+      );
+    const tags = new Int32Array(new SharedArrayBuffer(4 * (locationCount + 1 + tagCount)));
+    tags[0] = locationCount + 1;
+    for (const [location, ids] of lists.entries()) {
+      tags.set(ids, tags[location]);
+      tags[location + 1] = tags[location]! + ids.length;
+    }
     const values = shared(this.#values);
     return { values, tags: tags.buffer, fieldCount: this.#fields.length, locationCount };
   }

@@ -107,16 +107,15 @@ export class GeoSelector {
     // Location 0 has the tags for unknown clients, which say nothing about this address.
     if (location === 0) return false;
     const values = this.#values.subarray(location * this.#fieldCount, (location + 1) * this.#fieldCount);
-    return this.#tags[2 * location]! < this.#tags[2 * location + 1]! || values.some((value) => value !== 0);
+    return this.#tags[location]! < this.#tags[location + 1]! || values.some((value) => value !== 0);
   }
 
   /** Matches groups by the location's tags, then by its field values: the value `eu` selects the group `eu`. */
   #chooseByTag(set: GeoSet, location: number): void {
     const choice = this.#choice;
     const tags = this.#tags;
-    const end = tags[2 * location + 1]!;
-    for (let at = tags[2 * location]!; at < end && choice.count === 0; at++)
-      this.#chooseGroup(set, tags[at]!);
+    const end = tags[location + 1]!;
+    for (let at = tags[location]!; at < end && choice.count === 0; at++) this.#chooseGroup(set, tags[at]!);
     const valuesEnd = (location + 1) * this.#fieldCount;
     for (let at = valuesEnd - this.#fieldCount; at < valuesEnd && choice.count === 0; at++)
       this.#chooseGroup(set, this.#values[at]!);
@@ -139,12 +138,12 @@ export class GeoSelector {
     for (let index = 0; index < count; index++)
       targets[index] = this.#targetLocation(set.octets, set.addressAt + index * set.stride, octetCount);
     const tags = this.#tags;
-    const end = tags[2 * location + 1]!;
-    for (let at = tags[2 * location]!; at < end && choice.count === 0; at++) {
+    const end = tags[location + 1]!;
+    for (let at = tags[location]!; at < end && choice.count === 0; at++) {
       for (let index = 0; index < count; index++) {
         const target = targets[index]!;
-        const tagAt = tags[2 * target]!;
-        if (tagAt < tags[2 * target + 1]! && tags[tagAt] === tags[at]) choice.indexes[choice.count++] = index;
+        const tagAt = tags[target]!;
+        if (tagAt < tags[target + 1]! && tags[tagAt] === tags[at]) choice.indexes[choice.count++] = index;
       }
     }
     const fields = this.#fieldCount;

@@ -15,7 +15,10 @@ export interface GeoState {
   /** `fieldCount` Int32 values per location: the `geoTagId` of each field, or 0 if unset. Location 0 means unknown. */
   readonly values: SharedArrayBuffer;
   readonly fieldCount: number;
-  /** Int32: the start and end index of each location's tags, then the lists of tags (`geoTagId`), nearest first. */
+  /**
+   * Int32: the start index of each location's tags, the end index of the last, then the tags (`geoTagId`), nearest
+   * first.
+   */
   readonly tags: SharedArrayBuffer;
   readonly locationCount: number;
 }
