@@ -38,6 +38,8 @@ const headerStringBytes = 128;
 /** A larger response counts as this size, so that a response of any size can be sent. */
 const countedResponseBytesMax = 4 * 2 ** 20;
 const largeBodyBytes = 16 * 1024;
+/** TLS encrypts a whole write at once, and its connection keeps that buffer. So larger bodies are written in slices. */
+const sliceBytes = 64 * 1024;
 
 /** One request and its response, on the server side. */
 export class HttpExchange {
@@ -172,8 +174,12 @@ export class HttpExchange {
     if (body instanceof Uint8Array) {
       writeHead(response, status, Object.assign({}, headers, lengthHeader(status, body)));
       this.#answered = true;
-      response.end(body);
+      const isSliced = body.length > sliceBytes;
+      if (!isSliced) response.end(body);
       this.#countBytes(Math.min(body.length, countedResponseBytesMax));
+      if (!isSliced) return;
+      await this.#write(body);
+      if (!this.#isClosed) response.end();
     } else {
       writeHead(response, status, { ...headers });
       flushHead(response);
@@ -195,12 +201,21 @@ export class HttpExchange {
       }
       if (this.#isClosed) return;
       if (next.done === true) break;
-      if (next.value.length > 0 && !writeChunk(this.#response, next.value)) await this.#drained();
+      const { value } = next;
+      if (value.length > sliceBytes) await this.#write(value);
+      else if (value.length > 0 && !writeChunk(this.#response, value)) await this.#drained();
       if (this.#isClosed) return;
       this.#options.onProgress();
     }
     this.#answered = true;
     this.#response.end();
+  }
+
+  async #write(bytes: Uint8Array): Promise<void> {
+    // HTTP/2 has its own flow control, and copies only what it may send.
+    const step = isHttp2(this.#response) ? bytes.length : sliceBytes;
+    for (let at = 0; at < bytes.length && !this.#isClosed; at += step)
+      if (!writeChunk(this.#response, bytes.subarray(at, at + step))) await this.#drained();
   }
 
   #drained(): Promise<void> {

@@ -23,6 +23,18 @@ describe("the HTTPS server", () => {
     assert.equal(await askHttp1(server), "nobody");
   });
 
+  it("sends a large body or chunk whole over HTTP/1.1, where it is written in slices", async () => {
+    const text = Array.from({ length: 200_000 }, (_, index) => index).join();
+    async function* chunks() {
+      yield toBytes(text.slice(0, 500_000));
+      yield toBytes(text.slice(500_000));
+    }
+    for (const body of [toBytes(text), chunks()]) {
+      await using server = await serve(async () => ({ status: 200, headers: {}, body }), certificates.server);
+      assert.equal(await askHttp1(server), text);
+    }
+  });
+
   const clients: readonly { name: string; identity?: PemIdentity; answer: string }[] = [
     {
       name: "identifies a client by its certificate",
