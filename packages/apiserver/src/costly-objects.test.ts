@@ -77,3 +77,56 @@ test("deep conflicts are all counted, and unchanged fields beside them are no co
     /^Apply failed with 3000 conflicts: conflicts with "one":\n- \.spec\.a/,
   );
 });
+
+const asTable = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
+const cellsOf = ({ text }: { text: string }) => JSON.parse(text).rows[0].cells;
+
+test("the table of Endpoints counts the combinations of addresses and ports that it does not show", async () => {
+  await using api = await TestApi.start();
+  const path = "/api/v1/namespaces/default/endpoints";
+  const addresses = Array.from({ length: 5_000 }, (_, at) => ({ ip: `10.0.${at >> 8}.${at & 255}` }));
+  const ports = addresses.map((_, at) => ({ name: `p${at}`, port: at + 1 }));
+  await api.given(path, { metadata: { name: "a" }, subsets: [{ addresses, ports }] });
+  const [, cell] = cellsOf(await api.get(`${path}/a`, asTable));
+  assert.equal(cell, "10.0.0.0:1,10.0.0.1:1,10.0.0.2:1 + 24999997 more...");
+});
+
+test("cells are empty after 100 columns, or 1 MiB of text", async () => {
+  await using api = await TestApi.start();
+  const additionalPrinterColumns = Array.from({ length: 150 }, (_, at) => ({
+    name: `c${at}`,
+    type: "string",
+    jsonPath: ".spec.text",
+  }));
+  const schema = { openAPIV3Schema: { type: "object", properties: { spec: anyFields } } };
+  await api.given(definitionsPath, widgetDefinition({ schema, additionalPrinterColumns }));
+  await api.advance(10);
+  for (const [name, length, filled] of [
+    ["short", 1, 100],
+    ["long", 600_000, 3],
+  ] as const) {
+    await api.given(widgetsPath, widget(name, { text: "x".repeat(length) }));
+    const cells = cellsOf(await api.get(`${widgetsPath}/${name}`, asTable));
+    assert.deepEqual([cells.length, cells.indexOf(null)], [151, filled]);
+  }
+});
+
+test("a large list is streamed in every representation", async () => {
+  await using api = await startWith(anyFields);
+  const names = ["a", "b", "c", "d", "e", "f"];
+  const annotations = { text: "x".repeat(200_000) };
+  for (const name of names)
+    await api.given(widgetsPath, { ...widget(name), metadata: { name, annotations } });
+  const partial = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io";
+  for (const accept of ["application/json", "application/yaml", partial, asTable.accept]) {
+    const { body } = await api.send("GET", widgetsPath, { headers: { accept } });
+    assert.ok(!(body instanceof Uint8Array), accept);
+    const { items, rows } = JSON.parse(Buffer.concat(await Array.fromAsync(body)).toString());
+    const objects: { metadata: { name: string; annotations: unknown } }[] =
+      items ?? rows.map(({ object }: { object: unknown }) => object);
+    assert.deepEqual(
+      objects.map(({ metadata }) => [metadata.name, metadata.annotations]),
+      names.map((name) => [name, annotations]),
+    );
+  }
+});

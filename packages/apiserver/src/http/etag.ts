@@ -1,15 +1,17 @@
 import { createHash } from "node:crypto";
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
-import { respondText } from "./respond.ts";
+import { respondBody } from "./respond.ts";
 
 /** A serialized document and its hash, which clients use as a cache key. */
 export interface HashedDocument {
-  readonly text: string;
+  /** Shared by all responses. */
+  readonly bytes: Uint8Array;
   readonly hash: string;
 }
 
 export function hashed(text: string): HashedDocument {
-  return { text, hash: createHash("sha256").update(text).digest("hex").toUpperCase() };
+  const bytes = new TextEncoder().encode(text);
+  return { bytes, hash: createHash("sha256").update(bytes).digest("hex").toUpperCase() };
 }
 
 /** Responds with a document, or with 304 if the client has it. Its format depends on the `Accept` header. */
@@ -20,7 +22,7 @@ export function respondWithEtag(
 ): HttpResponse {
   const headers = { ...options.headers, vary: "Accept", etag: `"${document.hash}"` };
   if (http.headers["if-none-match"] === headers.etag) return { status: 304, headers, body: new Uint8Array() };
-  const response = respondText(200, document.text, {
+  const response = respondBody(200, document.bytes, {
     contentType: options.contentType ?? "application/json",
   });
   return { ...response, headers: { ...response.headers, ...headers } };

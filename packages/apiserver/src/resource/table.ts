@@ -16,6 +16,8 @@ export interface TableOptions {
   readonly withColumns: boolean;
 }
 
+type RowOptions = Pick<TableOptions, "metaVersion" | "includeObject" | "now">;
+
 /** The table that kubectl prints for `objects` (meta.k8s.io Table). */
 export function tableOf(
   resource: ServedResource,
@@ -28,11 +30,22 @@ export function tableOf(
     apiVersion: `meta.k8s.io/${options.metaVersion}`,
     metadata: options.metadata,
     columnDefinitions: options.withColumns ? columns.map(columnDefinition) : null,
-    rows: objects.map((object) => ({
-      cells: columns.map((column) => cellOf(column, object, options.now)),
-      object: rowObject(object, options),
-    })),
+    rows: objects.map((object) => rowOf(resource, object, options)),
   };
+}
+
+/** Each column of a CRD can search and repeat the whole object, so further cells are empty. */
+const rowLimits = { columns: 100, characters: 1024 * 1024 };
+
+export function rowOf(resource: ServedResource, object: ApiObject, options: RowOptions): unknown {
+  let characters = 0;
+  const cells = tableColumns(resource).map((column, index) => {
+    if (index >= rowLimits.columns || characters > rowLimits.characters) return null;
+    const cell = cellOf(column, object, options.now);
+    if (typeof cell === "string") characters += cell.length;
+    return cell;
+  });
+  return { cells, object: rowObject(object, options) };
 }
 
 /**
@@ -76,7 +89,7 @@ function cellOf(column: PrinterColumn, object: ApiObject, now: number): unknown 
   return tableCell({ type: column.type, jsonPath: column.cell }, asJson(object), now);
 }
 
-function rowObject(object: ApiObject, options: TableOptions): unknown {
+function rowObject(object: ApiObject, options: RowOptions): unknown {
   switch (options.includeObject) {
     case "None":
       return null;

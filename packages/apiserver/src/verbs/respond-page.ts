@@ -1,14 +1,13 @@
 import type { HttpResponse } from "@meridian/runtime";
 import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
-import { isPlainJson } from "../http/negotiation.ts";
 import { chunksOf, joined } from "../http/pieces.ts";
 import { respond, respondBody } from "../http/respond.ts";
-import { encodeJson } from "../json/json-text.ts";
+import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import { jsonPieces } from "../objects/object-json.ts";
-import { type ApiObject, type ServedResource, servedApiVersion } from "../resource/definition.ts";
+import { type ApiObject, servedApiVersion } from "../resource/definition.ts";
 import { partialObject } from "../resource/partial-object.ts";
-import { tableOf } from "../resource/table.ts";
+import { rowOf, tableOf } from "../resource/table.ts";
 import type { StoredRecord } from "../storage/storage.ts";
 import { includeObjectOf } from "./respond-object.ts";
 
@@ -21,74 +20,90 @@ export interface ListPage {
   };
 }
 
+/** One representation of a list. */
+interface ListFormat {
+  /** The list without items. Their array is its last field. */
+  readonly empty: unknown;
+  readonly piecesOf: (record: StoredRecord) => readonly Uint8Array[];
+}
+
 /** A larger list is streamed, so that it is never in memory as a whole. */
 const bufferedBytesMax = 1024 * 1024;
 const chunkBytes = 256 * 1024;
 const comma = Buffer.from(",");
 
-/** Responds with a page as a list, a PartialObjectMetadataList or a Table. */
+/** Responds with a page as a list, a PartialObjectMetadataList or a Table. A streamed one is JSON, which is valid YAML. */
 export function respondPage(context: ApiContext, request: ApiRequest, page: ListPage): HttpResponse {
-  const { form, resource, warnings } = request;
-  if (!isPlainJson(form)) return respond(200, representPage(context, request, page), { form, warnings });
-  const chunks = listChunks(context, resource, page);
-  const bytes = page.records.reduce((sum, { value }) => sum + value.length, 0);
-  const body = bytes > bufferedBytesMax ? streamOf(chunks) : joined([...chunks]);
+  const { form, warnings } = request;
+  const body = bodyOf(listChunks(formatOf(context, request, page), page.records));
+  if (form.syntax === "yaml" && body instanceof Uint8Array)
+    return respond(200, decodeTrustedJson(new TextDecoder().decode(body)), { form, warnings });
   return respondBody(200, body, { contentType: form.contentType, warnings });
 }
 
+function formatOf({ objects, runtime }: ApiContext, request: ApiRequest, { metadata }: ListPage): ListFormat {
+  const { form, query, resource } = request;
+  const { metaVersion } = form;
+  const encoding =
+    (represent: (object: ApiObject) => unknown): ListFormat["piecesOf"] =>
+    (record) => [Buffer.from(encodeJson(represent(objects.decode(resource, record))))];
+  switch (form.representation) {
+    case "object": {
+      const options = { omitKind: !resource.definition.custom };
+      return {
+        empty: {
+          kind: resource.definition.listKind,
+          apiVersion: servedApiVersion(resource),
+          metadata,
+          items: [],
+        },
+        piecesOf: (record) => jsonPieces(objects.json(resource, record), record.modRevision, options),
+      };
+    }
+    case "partial":
+      return {
+        empty: {
+          kind: "PartialObjectMetadataList",
+          apiVersion: `meta.k8s.io/${metaVersion}`,
+          metadata,
+          items: [],
+        },
+        piecesOf: encoding((object) => partialObject(object, metaVersion)),
+      };
+    case "table": {
+      const options = { metaVersion, includeObject: includeObjectOf(query), now: runtime.clock.now() };
+      return {
+        empty: tableOf(resource, [], { ...options, metadata, withColumns: true }),
+        piecesOf: encoding((object) => rowOf(resource, object, options)),
+      };
+    }
+  }
+}
+
 function* listChunks(
-  { objects }: ApiContext,
-  resource: ServedResource,
-  { metadata, records }: ListPage,
+  { empty, piecesOf }: ListFormat,
+  records: readonly StoredRecord[],
 ): Generator<Uint8Array> {
-  const options = { omitKind: !resource.definition.custom };
-  const empty = encodeJson(listOf(resource, metadata, []));
-  yield joined([Buffer.from(empty.slice(0, -"]}".length))]);
-  yield* chunksOf(records, chunkBytes, (record) => {
-    const pieces = jsonPieces(objects.json(resource, record), record.modRevision, options);
-    return record === records[0] ? pieces : [comma, ...pieces];
-  });
+  yield joined([Buffer.from(encodeJson(empty).slice(0, -"]}".length))]);
+  yield* chunksOf(records, chunkBytes, (record) =>
+    record === records[0] ? piecesOf(record) : [comma, ...piecesOf(record)],
+  );
   yield joined([Buffer.from("]}\n")]);
 }
 
-async function* streamOf(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  yield* chunks;
-}
-
-function listOf(
-  resource: ServedResource,
-  metadata: ListPage["metadata"],
-  items: readonly unknown[],
-): unknown {
-  return { kind: resource.definition.listKind, apiVersion: servedApiVersion(resource), metadata, items };
-}
-
-/** Items in lists of built-in kinds omit `apiVersion` and `kind`. */
-function withoutKind(object: ApiObject): unknown {
-  const { apiVersion: _apiVersion, kind: _kind, ...item } = object;
-  return item;
-}
-
-function representPage(context: ApiContext, request: ApiRequest, { metadata, records }: ListPage): unknown {
-  const { form, query, resource } = request;
-  const objects = records.map((record) => context.objects.decode(resource, record));
-  switch (form.representation) {
-    case "object":
-      return listOf(resource, metadata, resource.definition.custom ? objects : objects.map(withoutKind));
-    case "partial":
-      return {
-        kind: "PartialObjectMetadataList",
-        apiVersion: `meta.k8s.io/${form.metaVersion}`,
-        metadata,
-        items: objects.map((object) => partialObject(object, form.metaVersion)),
-      };
-    case "table":
-      return tableOf(resource, objects, {
-        metaVersion: form.metaVersion,
-        includeObject: includeObjectOf(query),
-        now: context.runtime.clock.now(),
-        metadata,
-        withColumns: true,
-      });
+/** Joins the chunks if they are few, and otherwise encodes the rest as the client reads them. */
+function bodyOf(chunks: Generator<Uint8Array>): HttpResponse["body"] {
+  const first: Uint8Array[] = [];
+  for (let bytes = 0; bytes <= bufferedBytesMax;) {
+    const { done, value } = chunks.next() as IteratorResult<Uint8Array, undefined>;
+    if (done === true) return joined(first);
+    first.push(value);
+    bytes += value.length;
   }
+  return streamOf(first, chunks);
+}
+
+async function* streamOf(first: Uint8Array[], rest: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  while (first.length > 0) yield first.shift()!;
+  yield* rest;
 }

@@ -69,9 +69,13 @@ export function list(path: string, fallback = ""): Cell {
 }
 
 /** Formats the first three values and the number of remaining ones. */
-export function firstThree(values: readonly string[], fallback: string): string {
+export function firstThree(
+  values: readonly string[],
+  fallback: string,
+  count: number = values.length,
+): string {
   const shown = values.slice(0, 3).join(",") || fallback;
-  return values.length > 3 ? `${shown} + ${values.length - 3} more...` : shown;
+  return count > 3 ? `${shown} + ${count - 3} more...` : shown;
 }
 
 /** A map of labels, as `a=1,b=2`. */

@@ -85,12 +85,18 @@ function loadBalancerAddresses(of: ApiObject): readonly string[] {
 
 function readyEndpoints(endpoints: ApiObject): string {
   const subsets = objectsAt(endpoints, "subsets");
-  const all = subsets.flatMap((subset) => {
+  let count = 0;
+  // There can be millions of combinations, so those that cannot be shown are only counted.
+  const first = subsets.flatMap((subset) => {
     const ips = textsAt(subset, "addresses.*.ip");
-    if (sizeAt(subset, "ports") === 0) return ips;
-    return textsAt(subset, "ports.*.port").flatMap((port) =>
-      ips.map((ip) => (ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`)),
-    );
+    const ports = sizeAt(subset, "ports") === 0 ? undefined : textsAt(subset, "ports.*.port");
+    count += ips.length * (ports?.length ?? 1);
+    if (ports === undefined) return ips;
+    return ports
+      .slice(0, 3)
+      .flatMap((port) =>
+        ips.slice(0, 3).map((ip) => (ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`)),
+      );
   });
-  return firstThree(all, subsets.length === 0 ? none : "");
+  return firstThree(first, subsets.length === 0 ? none : "", count);
 }
