@@ -30,27 +30,26 @@ export function* permissionsGrantedBy(rule: PolicyRule): Generator<Permission> {
   }
 }
 
-export function allows(rule: PolicyRule, permission: Permission): boolean {
-  const { verbs, apiGroups = [], resources = [], resourceNames = [], nonResourceURLs = [] } = rule;
-  if (!verbs?.includes(permission.verb) && !verbs?.includes("*")) return false;
-  if ("path" in permission) return nonResourceURLs.some((url) => matchesPath(url, permission.path));
-  const { group, resource, name } = permission;
-  return (
-    (apiGroups.includes(group) || apiGroups.includes("*")) &&
-    resources.some((pattern) => matchesResource(pattern, resource)) &&
-    (resourceNames.length === 0 || (name !== undefined && resourceNames.includes(name)))
-  );
+/** Returns a test of whether a rule allows the permission. */
+export function allowing(permission: Permission): (rule: PolicyRule) => boolean {
+  const has = (list: readonly string[], value: string): boolean => list.includes(value) || list.includes("*");
+  if ("path" in permission) {
+    return ({ verbs, nonResourceURLs = [] }) =>
+      has(verbs ?? [], permission.verb) && nonResourceURLs.some((url) => matchesPath(url, permission.path));
+  }
+  const { verb, group, resource, name } = permission;
+  // A wildcard can stand for the resource in front of a subresource, but never for the subresource.
+  const slash = resource.indexOf("/");
+  const ofAnyResource = slash < 0 ? undefined : `*${resource.slice(slash)}`;
+  return ({ verbs, apiGroups = [], resources = [], resourceNames = [] }) =>
+    has(verbs ?? [], verb) &&
+    has(apiGroups, group) &&
+    (has(resources, resource) || (ofAnyResource !== undefined && has(resources, ofAnyResource))) &&
+    (resourceNames.length === 0 || (name !== undefined && resourceNames.includes(name)));
 }
 
 function matchesPath(pattern: string, path: string): boolean {
   let end = pattern.length;
   while (pattern[end - 1] === "*") end--;
   return end === pattern.length ? pattern === path : path.startsWith(pattern.slice(0, end));
-}
-
-/** The wildcard stands for everything, or for the resource in front of a subresource. It never stands for the latter. */
-function matchesResource(pattern: string, resource: string): boolean {
-  if (pattern === resource || pattern === "*") return true;
-  const slash = resource.indexOf("/");
-  return slash >= 0 && pattern === `*${resource.slice(slash)}`;
 }

@@ -2,7 +2,6 @@ import type { KubeObject } from "@meridian/kube";
 import {
   type Binding,
   isRole,
-  type PolicyRule,
   rbacGroup,
   type Role,
   type RoleRef,
@@ -16,13 +15,17 @@ import {
   serviceAccountUsername,
   type UserInfo,
 } from "./identity.ts";
-import { allows, permissionNeededFor } from "./permission.ts";
+import { allowing, permissionNeededFor } from "./permission.ts";
 
-/** The rules of a user, and a message about the bindings whose role does not exist. */
-export interface ResolvedRules {
-  readonly rules: readonly PolicyRule[];
+/** The role of each of a user's bindings, and a message about those whose role does not exist. */
+export interface ResolvedRoles {
+  readonly roles: readonly Role[];
   readonly error: string | undefined;
 }
+
+/** Each denial repeats the message about missing roles, so their number and names are truncated. */
+const missingRolesMax = 100;
+const roleNameLengthMax = 512;
 
 /** The roles and bindings of one namespace, or of the cluster, by name. */
 interface Scope {
@@ -56,23 +59,30 @@ export class Policy implements Authorizer {
 
   authorize(user: UserInfo, attributes: RequestAttributes): AuthorizationDecision {
     if (isMaster(user)) return { allowed: true };
-    const permission = permissionNeededFor(attributes);
+    const allows = allowing(permissionNeededFor(attributes));
     const namespace = attributes.kind === "resource" ? (attributes.namespace ?? "") : "";
+    const checked = new Set<Role>();
     for (const { binding, subject } of this.#bindingsOf(user, namespace)) {
-      if (this.roleOf(binding)?.rules?.some((rule) => allows(rule, permission)) === true)
+      const role = this.roleOf(binding);
+      if (role === undefined || checked.has(role)) continue;
+      checked.add(role);
+      if (role.rules?.some(allows) === true)
         return { allowed: true, reason: `RBAC: allowed by ${describeGrant(binding, subject)}` };
     }
-    const { error } = this.rulesOf(user, namespace);
+    const { error } = this.rolesOf(user, namespace);
     return { allowed: false, ...(error !== undefined && { reason: `RBAC: ${error}` }) };
   }
 
-  /** The rules that apply to `user` in `namespace`, including the cluster-wide ones. */
-  rulesOf(user: UserInfo, namespace: string): ResolvedRules {
+  /** The roles that apply to `user` in `namespace`, including the cluster-wide ones. */
+  rolesOf(user: UserInfo, namespace: string): ResolvedRoles {
     const bindings = this.#bindingsOf(user, namespace).map(({ binding }) => binding);
     const dangling = bindings.filter((binding) => this.roleOf(binding) === undefined);
-    const errors = [...new Set(dangling.map(({ roleRef }) => describeMissingRole(roleRef)))];
+    const errors = [...new Set(dangling.map(({ roleRef }) => describeMissingRole(roleRef)))].slice(
+      0,
+      missingRolesMax,
+    );
     return {
-      rules: bindings.flatMap((binding) => this.roleOf(binding)?.rules ?? []),
+      roles: bindings.flatMap((binding) => this.roleOf(binding) ?? []),
       error: errors.length > 1 ? `[${errors.join(", ")}]` : errors[0],
     };
   }
@@ -86,9 +96,10 @@ export class Policy implements Authorizer {
 
   #bindingsOf(user: UserInfo, namespace: string): { binding: Binding; subject: Subject }[] {
     const found = [];
+    const member = { username: user.username, groups: new Set(user.groups) };
     for (const scope of namespace === "" ? [""] : ["", namespace]) {
       for (const binding of this.#scopes.get(scope)?.bindings.values() ?? []) {
-        const subject = binding.subjects?.find((candidate) => isSubject(user, candidate, scope));
+        const subject = binding.subjects?.find((candidate) => isSubject(member, candidate, scope));
         if (subject !== undefined) found.push({ binding, subject });
       }
     }
@@ -96,11 +107,15 @@ export class Policy implements Authorizer {
   }
 }
 
-function isSubject(user: UserInfo, subject: Subject, bindingNamespace: string): boolean {
+function isSubject(
+  user: { readonly username: string; readonly groups: ReadonlySet<string> },
+  subject: Subject,
+  bindingNamespace: string,
+): boolean {
   const { kind, name } = subject;
   if (!name) return false;
   if (kind === "User") return user.username === name;
-  if (kind === "Group") return user.groups.includes(name);
+  if (kind === "Group") return user.groups.has(name);
   const namespace = subject.namespace || bindingNamespace;
   return (
     kind === "ServiceAccount" && namespace !== "" && user.username === serviceAccountUsername(namespace, name)
@@ -118,5 +133,5 @@ function describeGrant({ kind, metadata, roleRef }: Binding, subject: Subject): 
 }
 
 function describeMissingRole({ kind = "Role", name = "" }: RoleRef = {}): string {
-  return `${kind.toLowerCase()}.${rbacGroup} ${JSON.stringify(name)} not found`;
+  return `${kind.toLowerCase()}.${rbacGroup} ${JSON.stringify(name.slice(0, roleNameLengthMax))} not found`;
 }

@@ -9,6 +9,7 @@ import { respond } from "../http/respond.ts";
 import { encodeJson } from "../json/json-text.ts";
 import { decodeKind } from "../resource/builtin/message-schema.ts";
 import { asJson, servedApiVersion } from "../resource/definition.ts";
+import type { PolicyRule } from "../resource/rbac-objects.ts";
 import { Field } from "../resource/rules/field.ts";
 import { identifyToken } from "./authenticate.ts";
 
@@ -16,6 +17,9 @@ import { identifyToken } from "./authenticate.ts";
 const reviewBytesMax = 256 * 1024;
 /** Enough for a user with thousands of groups. The limit for other bodies would let anyone block the server for seconds. */
 const yamlTokensMax = 10_000;
+/** A rules review repeats a role for each binding, so it can be far larger than the stored objects. */
+const rulesLengthMax = 4 * 1024 * 1024;
+const tooManyRules = `the rules exceed the limit of ${rulesLengthMax} characters; use a SelfSubjectAccessReview to check an action`;
 
 /** Creates a review of any kind. It is not stored, but returned with a `status`. @throws StatusError 400, 413, 422. */
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
@@ -65,7 +69,14 @@ async function tokenStatus(context: ApiContext, spec: Field): Promise<object> {
 async function rulesStatus(access: AccessControl, user: UserInfo, namespace: string): Promise<object> {
   const policy = await access.policy?.();
   if (policy === undefined) return customRulesStatus(await access.authorizerFor(user), user);
-  const { rules, error } = policy.rulesOf(user, namespace);
+  const { roles, error } = policy.rolesOf(user, namespace);
+  const rules: PolicyRule[] = [];
+  let left = rulesLengthMax;
+  for (const rule of roles.values().flatMap((role) => role.rules ?? [])) {
+    left -= encodeJson(rule).length;
+    if (left < 0) break;
+    rules.push(rule);
+  }
   return {
     resourceRules: rules
       .filter(({ resources }) => resources?.length)
@@ -78,8 +89,8 @@ async function rulesStatus(access: AccessControl, user: UserInfo, namespace: str
     nonResourceRules: rules
       .filter(({ nonResourceURLs }) => nonResourceURLs?.length)
       .map(({ verbs, nonResourceURLs }) => ({ verbs, nonResourceURLs })),
-    incomplete: false,
-    evaluationError: error,
+    incomplete: left < 0,
+    evaluationError: left < 0 ? tooManyRules : error,
   };
 }
 

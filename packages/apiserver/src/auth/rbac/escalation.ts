@@ -1,7 +1,7 @@
 import { deepEqual, forbidden, type KubeObject, notFound, type StatusError } from "@meridian/kube";
 import type { AccessControl } from "../../access/access-control.ts";
 import { isMaster, listText } from "../../access/identity.ts";
-import { allows, type Permission, permissionsGrantedBy } from "../../access/permission.ts";
+import { allowing, type Permission, permissionsGrantedBy } from "../../access/permission.ts";
 import type { Policy } from "../../access/policy.ts";
 import type { AdmissionPlugin, AdmissionRequest } from "../../context/admission-plugin.ts";
 import { groupResourceOf } from "../../resource/definition.ts";
@@ -91,14 +91,15 @@ function requireHeld(check: Check, rules: readonly PolicyRule[]): void {
 }
 
 function missingPermissions(check: Check, rules: readonly PolicyRule[]): readonly Permission[] {
-  const held = check.policy.rulesOf(check.request.user, check.request.namespace).rules;
+  const { roles } = check.policy.rolesOf(check.request.user, check.request.namespace);
+  const held = [...new Set(roles)].flatMap((role) => role.rules ?? []);
   const missing: Permission[] = [];
   let count = 0;
   for (const rule of rules) {
     for (const permission of permissionsGrantedBy(rule)) {
       if (++count > permissionsMax)
         throw refusal(check, `the rules grant more than ${permissionsMax} permissions; split the role`);
-      if (!held.some((own) => allows(own, permission))) missing.push(permission);
+      if (!held.some(allowing(permission))) missing.push(permission);
     }
   }
   return missing;

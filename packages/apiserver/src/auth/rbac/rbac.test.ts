@@ -108,6 +108,20 @@ test("a rules review lists the rules in a namespace", async () => {
   assert.doesNotMatch((await asGuest(api, review, { spec: { namespace: "other" } })).text, /pods/);
 });
 
+test("a rules review that would be too large is marked incomplete, and authorization still uses all rules", async () => {
+  await using api = await TestApi.start();
+  const rules = [core("get", "pods", "a".repeat(1_000_000))];
+  await api.given(`${local}/roles`, { metadata: { name: "r" }, rules });
+  for (const name of "abcdef") await api.given(`${local}/rolebindings`, binding(name, "Role", "r"));
+  await grant(api, [core("list", "pods")]);
+  const review = "POST /apis/authorization.k8s.io/v1/selfsubjectrulesreviews";
+  const { body, text } = await asGuest(api, review, { spec: { namespace: "default" } });
+  assert.equal(body["status"]?.["incomplete"], true);
+  assert.match(String(body["status"]?.["evaluationError"]), /limit of 4194304 .* SelfSubjectAccessReview/);
+  assert.equal(text.match(/"resourceNames"/g)?.length, 4);
+  assert.equal((await asGuest(api, `GET ${pods}`)).status, 200);
+});
+
 test("users can grant only the permissions that they hold", async () => {
   await using api = await TestApi.start();
   await grant(api, [onRoles(["create", "patch"]), core("get", "pods")]);
