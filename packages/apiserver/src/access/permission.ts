@@ -30,14 +30,31 @@ export function* permissionsGrantedBy(rule: PolicyRule): Generator<Permission> {
   }
 }
 
-/** Returns a test of whether a rule allows the permission. */
-export function allowing(permission: Permission): (rule: PolicyRule) => boolean {
-  const has = (list: readonly string[], value: string): boolean => list.includes(value) || list.includes("*");
+/**
+ * Returns a test of whether a rule allows the permission.
+ *
+ * @param work counts the cost, in comparisons of short strings
+ */
+export function allowing(
+  permission: Permission,
+  work: { steps: number } = { steps: 0 },
+): (rule: PolicyRule) => boolean {
+  const includes = (list: readonly string[], value: string): boolean => {
+    work.steps += 2 + list.length * (1 + (value.length >> 7));
+    return list.includes(value);
+  };
+  const has = (list: readonly string[], value: string): boolean =>
+    includes(list, value) || list.includes("*");
   if ("path" in permission) {
+    const matches = (url: string): boolean => {
+      work.steps += 2 + url.length;
+      return matchesPath(url, permission.path);
+    };
     return ({ verbs, nonResourceURLs = [] }) =>
-      has(verbs ?? [], permission.verb) && nonResourceURLs.some((url) => matchesPath(url, permission.path));
+      has(verbs ?? [], permission.verb) && nonResourceURLs.some(matches);
   }
   const { verb, group, resource, name } = permission;
+  work.steps += resource.length;
   // A wildcard can stand for the resource in front of a subresource, but never for the subresource.
   const slash = resource.indexOf("/");
   const ofAnyResource = slash < 0 ? undefined : `*${resource.slice(slash)}`;
@@ -45,7 +62,7 @@ export function allowing(permission: Permission): (rule: PolicyRule) => boolean 
     has(verbs ?? [], verb) &&
     has(apiGroups, group) &&
     (has(resources, resource) || (ofAnyResource !== undefined && has(resources, ofAnyResource))) &&
-    (resourceNames.length === 0 || (name !== undefined && resourceNames.includes(name)));
+    (resourceNames.length === 0 || (name !== undefined && includes(resourceNames, name)));
 }
 
 function matchesPath(pattern: string, path: string): boolean {

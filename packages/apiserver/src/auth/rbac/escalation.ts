@@ -16,6 +16,10 @@ import {
 
 /** A rule grants the product of its lists, so a small role can stand for billions of permissions. */
 const permissionsMax = 100_000;
+/** Each permission is compared with the user's rules. This many steps take about a second. */
+const stepsMax = 50_000_000;
+/** The cost of describing a missing permission, per character. It limits the size of the message. */
+const stepsPerCharacter = 50;
 
 const everything: readonly PolicyRule[] = [
   { verbs: ["*"], apiGroups: ["*"], resources: ["*"] },
@@ -90,16 +94,27 @@ function requireHeld(check: Check, rules: readonly PolicyRule[]): void {
   );
 }
 
+/** Past the work limit, returns those found so far, or denies the request if there are none. */
 function missingPermissions(check: Check, rules: readonly PolicyRule[]): readonly Permission[] {
   const { roles } = check.policy.rolesOf(check.request.user, check.request.namespace);
   const held = [...new Set(roles)].flatMap((role) => role.rules ?? []);
   const missing: Permission[] = [];
+  const work = { steps: 0 };
   let count = 0;
   for (const rule of rules) {
     for (const permission of permissionsGrantedBy(rule)) {
       if (++count > permissionsMax)
         throw refusal(check, `the rules grant more than ${permissionsMax} permissions; split the role`);
-      if (!held.some(allowing(permission))) missing.push(permission);
+      if (work.steps > stepsMax) {
+        if (missing.length > 0) return missing;
+        throw refusal(
+          check,
+          `the escalation check exceeds the limit of ${stepsMax} steps; split the role, or ask for the verb escalate or bind on it`,
+        );
+      }
+      if (held.some(allowing(permission, work))) continue;
+      missing.push(permission);
+      work.steps += stepsPerCharacter * JSON.stringify(permission).length;
     }
   }
   return missing;

@@ -148,6 +148,21 @@ test("users can grant only the permissions that they hold", async () => {
   assert.equal(finalized.status, 200);
 });
 
+test("an escalation check that exceeds its work limit denies the request", async () => {
+  await using api = await TestApi.start();
+  const names = Array.from({ length: 10_000 }, (_, index) => `n${index}`);
+  await grant(api, [onRoles(["create"]), core("get", "pods", ...names)]);
+  const create = (rule: PolicyRule): Promise<TestResponse> =>
+    asGuest(api, `POST ${local}/roles`, { metadata: { name: "r" }, rules: [rule] });
+  const costly = await create(core("get", "pods", ...names, "not-held"));
+  assert.equal(costly.status, 403);
+  assert.match(costly.text, /limit of 50000000 steps; split the role/);
+  const wordy = await create(core("get", "x".repeat(500_000), ...names));
+  assert.equal(wordy.status, 403);
+  assert.match(wordy.text, /not currently held/);
+  assert.equal((await create(core("get", "pods", ...names.slice(0, 1_000)))).status, 201);
+});
+
 test("the verbs escalate and bind lift the escalation check for the named roles", async () => {
   await using api = await TestApi.start();
   await grant(
