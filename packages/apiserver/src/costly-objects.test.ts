@@ -39,6 +39,16 @@ test("an object that a new default makes too large can be read, finalized and co
   assert.equal((await api.merge(`${widgetsPath}/w`, { spec })).status, 413);
 });
 
+test("a dry run is refused if the object is too large with its managedFields", async () => {
+  await using api = await startWith(anyFields);
+  await api.given(widgetsPath, widget("w", {}));
+  const spec = { ["k".repeat(2_200_000)]: 1 };
+  for (const query of ["?dryRun=All", ""]) {
+    assert.equal((await api.post(`${widgetsPath}${query}`, widget("new", spec))).status, 413);
+    assert.equal((await api.merge(`${widgetsPath}/w${query}`, { spec })).status, 413);
+  }
+});
+
 test("the validation of a custom resource stops after 1,000 errors", async () => {
   await using api = await startWith(listOf({ type: "string" }));
   const { body } = await api.post(widgetsPath, widget("w", { list: Array(5_000).fill(1) }));

@@ -4,6 +4,7 @@ import {
   type ServedResource,
   servedApiVersion,
 } from "../resource/definition.ts";
+import { checkValueSize } from "../storage/revision-store.ts";
 import type {
   ListOptions,
   ListResult,
@@ -110,6 +111,21 @@ export class ObjectStore {
     );
   }
 
+  /** Stands in for the write of a dry run, and returns the object. @throws StorageError `TooLarge`. */
+  async dryRun(resource: ServedResource, object: ApiObject): Promise<ApiObject> {
+    const forms = resource.definition.convert && (await convertForWrite(resource, object));
+    const { value } = this.#encode(resource, forms?.stored ?? object);
+    checkValueSize(objectKeyOf(resource.definition, refOf(object)), value);
+    return object;
+  }
+
+  #encode(resource: ServedResource, object: ApiObject): { value: Uint8Array; json: ObjectJson | undefined } {
+    const { definition } = resource;
+    const isStorageVersion = servedApiVersion(resource) === definition.stored.apiVersion;
+    const json = isStorageVersion ? this.#codec.encode(resource, object) : undefined;
+    return { value: json?.bytes ?? encodeStored(definition, object), json };
+  }
+
   async #write(
     resource: ServedResource,
     object: ApiObject,
@@ -118,9 +134,8 @@ export class ObjectStore {
     const { definition } = resource;
     const key = objectKeyOf(definition, refOf(object));
     const forms = definition.convert && (await convertForWrite(resource, object));
-    const isStorageVersion = servedApiVersion(resource) === definition.stored.apiVersion;
-    const json = isStorageVersion ? this.#codec.encode(resource, forms?.stored ?? object) : undefined;
-    const written = await store(key, json?.bytes ?? encodeStored(definition, forms?.stored ?? object));
+    const { value, json } = this.#encode(resource, forms?.stored ?? object);
+    const written = await store(key, value);
     if (written.outcome !== "written") return undefined;
     this.#onWrite(written.revision);
     const result = withRevision(forms?.served ?? object, written.revision);

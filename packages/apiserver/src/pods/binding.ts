@@ -37,7 +37,8 @@ async function bind(context: ApiContext, request: Binding, dryRun: boolean): Pro
       throw conflict({ group: "", plural: "pods/binding" }, ref.name, `pod ${ref.name} ${problem}`);
     const scheduled = { type: "PodScheduled", status: "True" };
     const bound = withPodCondition(onNode(stored.object, request), scheduled, context.runtime.clock.now());
-    if (dryRun || (await context.objects.update(pods, bound, stored))) return;
+    if (await (dryRun ? context.objects.dryRun(pods, bound) : context.objects.update(pods, bound, stored)))
+      return;
   }
   throw serverTimeout(pods.definition, "update");
 }

@@ -21,6 +21,15 @@ import { progressEveryMs, WatchCache } from "./watch-cache.ts";
 /** The maximum size of a value, comfortably above etcd's request size limit. */
 export const valueBytesMax: number = 4 * 1_024 * 1_024;
 
+/** @throws StorageError `TooLarge`. */
+export function checkValueSize(key: string, value: Uint8Array): void {
+  if (value.byteLength <= valueBytesMax) return;
+  throw new StorageError(
+    "TooLarge",
+    `cannot store ${value.byteLength} bytes at "${key}": the limit is ${valueBytesMax} bytes; split the object`,
+  );
+}
+
 export interface RevisionStoreOptions {
   readonly journal: Journal;
   readonly recovered: RecoveredState;
@@ -200,12 +209,7 @@ export class RevisionStore implements Storage {
     if (this.#failure !== undefined) throw this.#failure;
     checkKey(key);
     if (value === undefined) return;
-    if (value.byteLength > valueBytesMax) {
-      throw new StorageError(
-        "TooLarge",
-        `cannot store ${value.byteLength} bytes at "${key}": the limit is ${valueBytesMax} bytes; split the object`,
-      );
-    }
+    checkValueSize(key, value);
     const queued = this.#queue.queuedBytes;
     if (queued + value.byteLength > queuedBytesMax) {
       throw new StorageError(

@@ -104,6 +104,7 @@ export async function createObject(
       if (step.warnings !== undefined)
         warnAboutFinalizers(resource, { object, old: undefined }, step.warnings);
       if (!dryRun) return context.objects.create(resource, object);
+      await context.objects.dryRun(resource, object);
       return (await context.objects.read(resource, refOf(object))) === undefined ? object : undefined;
     });
     if (created !== undefined) return created;

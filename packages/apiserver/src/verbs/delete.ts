@@ -110,10 +110,11 @@ async function attemptDelete(
   const gone = canBeRemoved(resource, marked);
   // A kind with a grace period is reported as terminating even if that period is 0.
   const object = gone && resource.definition.rules.gracePeriodSeconds === undefined ? stored.object : marked;
-  if (options.dryRun) return { object, gone };
-  if (gone) return (await objects.remove(resource, stored)) ? { object, gone } : undefined;
+  if (gone) return options.dryRun || (await objects.remove(resource, stored)) ? { object, gone } : undefined;
   if (marked === stored.object) return { object: marked, gone };
-  const written = await objects.update(resource, marked, stored);
+  const written = await (options.dryRun
+    ? objects.dryRun(resource, marked)
+    : objects.update(resource, marked, stored));
   return written === undefined ? undefined : { object: written, gone };
 }
 

@@ -135,7 +135,7 @@ async function attemptUpdate(
   // Rewriting an unchanged object is how clients migrate it to a new storage version.
   if (unchanged && !needsMigration(resource.definition, stored.record)) return old;
   if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
-  if (step.dryRun === true) return next;
+  if (step.dryRun === true) return canBeRemoved(resource, next) ? next : objects.dryRun(resource, next);
   if (canBeRemoved(resource, next)) return (await objects.remove(resource, stored)) ? next : undefined;
   return objects.update(resource, next, stored);
 }
