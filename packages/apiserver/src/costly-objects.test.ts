@@ -140,3 +140,32 @@ test("a large list is streamed in every representation", async () => {
     );
   }
 });
+
+test("only the first unknown fields are reported, however many or long their paths are", async () => {
+  await using api = await startWith({ type: "object", additionalProperties: { type: "object" } });
+  await api.given(widgetsPath, widget("w", {}));
+  const fields = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`f${index}`, 1]));
+  const warned = await api.post(widgetsPath, widget("a", { a: fields }));
+  assert.deepEqual(warned.body["spec"], { a: {} });
+  assert.match(String(warned.headers["warning"]), /^299 - "unknown field \\"spec.a.f0\\"", .*f100\\/);
+
+  const long = widget("w", { ["k".repeat(100_000)]: fields });
+  for (const [response, status] of [
+    [await api.post(`${widgetsPath}?fieldValidation=Strict`, long), 400],
+    [await api.merge(`${widgetsPath}/w?fieldValidation=Strict`, long), 422],
+    [await api.apply(`${widgetsPath}/w?fieldManager=a`, long), 400],
+  ] as const) {
+    assert.equal(response.status, status);
+    assert.match(String(response.body["message"]), /\.f31("|: field not declared in schema)$/);
+  }
+});
+
+test("unknown fields at the top level are dropped, unless the schema preserves them", async () => {
+  await using api = await startWith(anyFields);
+  const post = async (name: string) => (await api.post(widgetsPath, { ...widget(name, {}), extra: 1 })).body;
+  assert.equal((await post("pruned"))["extra"], undefined);
+  const { spec } = widgetDefinition({ schema: { openAPIV3Schema: anyFields } }) as { spec: object };
+  await api.merge(`${definitionsPath}/widgets.example.com`, { spec });
+  await api.advance(10);
+  assert.equal((await post("kept"))["extra"], 1);
+});

@@ -3,13 +3,21 @@ import {
   childPath,
   formatTime,
   isJsonObject,
+  type Json,
   type JsonObject,
   type ObjectMeta,
   parseTime,
+  setField,
 } from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
 import { pathLengthMax, type DecodedJson } from "../json/json-text.ts";
-import { type ApiObject, asObject, type ServedResource, servedApiVersion } from "../resource/definition.ts";
+import {
+  type ApiObject,
+  asJson,
+  asObject,
+  type ServedResource,
+  servedApiVersion,
+} from "../resource/definition.ts";
 import type { WriteOptions } from "./write-options.ts";
 
 /**
@@ -62,8 +70,17 @@ export function objectOfKind(resource: ServedResource, value: unknown): JsonObje
   if (given.kind !== "" && given.kind !== kind) {
     throw badRequest(`the kind in the data (${given.kind}) does not match the expected kind (${kind})`);
   }
-  const { apiVersion: _, kind: __, metadata = {}, ...fields } = object;
-  return { apiVersion, kind, metadata, ...fields };
+  // A write copies the top level many times before it prunes the object, so unknown fields there are dropped first.
+  const { schema } = resource.version.schema;
+  const { properties = {}, additionalProperties } = schema;
+  const keepsAll = schema["x-kubernetes-preserve-unknown-fields"] === true || Boolean(additionalProperties);
+  const { metadata = {} } = object;
+  const result: Record<string, Json> = { apiVersion, kind, metadata };
+  for (const name in object) {
+    if ((keepsAll || Object.hasOwn(properties, name)) && !Object.hasOwn(result, name))
+      setField(result, name, object[name] ?? null);
+  }
+  return result;
 }
 
 /**
@@ -80,23 +97,57 @@ export function checkFields(request: ApiRequest, decoded: DecodedJson, options: 
   for (const problem of problems) request.warnings.add(problem);
 }
 
-/** Returns one message per unknown or duplicate field. */
-export function fieldProblems(resource: ServedResource, decoded: DecodedJson): readonly string[] {
-  const unknown = resource.version.schema.unknownFields(decoded.value as JsonObject);
+/** As much as the message of an error response holds. */
+const unknownPathsLengthMax = 32 * 1024;
+
+/** Returns the paths of the first unknown fields, except those that `stored` has too. */
+export function unknownPaths(
+  resource: ServedResource,
+  value: unknown,
+  stored?: ApiObject,
+): readonly string[] {
+  const { unknownFields } = resource.version.schema;
+  const all = unknownFields(value as JsonObject);
+  if (all.length === 0) return all;
+  const existing = new Set(stored && unknownFields(asJson(stored)));
+  const paths: string[] = [];
+  let left = unknownPathsLengthMax;
+  for (const path of all) {
+    if (existing.has(path)) continue;
+    paths.push(path);
+    left -= path.length + 1;
+    if (left < 0) break;
+  }
+  return paths;
+}
+
+/** Returns one message per unknown or duplicate field. A patch is not to blame for the unknown fields of `stored`. */
+export function fieldProblems(
+  resource: ServedResource,
+  decoded: DecodedJson,
+  stored?: ApiObject,
+): readonly string[] {
+  const unknown = unknownPaths(resource, decoded.value, stored);
   const problems = [...duplicateProblems(decoded), ...unknown.map((path) => `unknown field "${path}"`)];
   if (resource.definition.custom || unknown.length === 0 || decoded.duplicates.length === 0) return problems;
   // Go reports the problems of a built-in kind in the order of the body.
-  const order = new Map(Array.from(fieldPaths(decoded.value, ""), (path, index) => [`"${path}"`, index]));
+  const reported = new Set([...decoded.duplicates, ...unknown]);
+  const order = new Map<string, number>();
+  visitFields(decoded.value, "", (path) => {
+    if (reported.has(path)) order.set(`"${path}"`, order.size + 1);
+  });
   const position = (problem: string): number => order.get(problem.slice(problem.indexOf('"'))) ?? 0;
   return problems.sort((a, b) => position(a) - position(b));
 }
 
-function* fieldPaths(value: unknown, path: string): Iterable<string> {
-  if (path.length > pathLengthMax) return;
-  yield path;
-  if (typeof value !== "object" || value === null) return;
-  for (const [key, part] of Object.entries(value)) {
-    yield* fieldPaths(part, Array.isArray(value) ? `${path}[${key}]` : childPath(path, key));
+function visitFields(value: unknown, path: string, visit: (path: string) => void): void {
+  if (Array.isArray(value)) value.forEach((item, index) => visitFields(item, `${path}[${index}]`, visit));
+  if (!isJsonObject(value)) return;
+  for (const key in value) {
+    const at = childPath(path, key);
+    if (at.length > pathLengthMax) continue;
+    visit(at);
+    visitFields(value[key], at, visit);
   }
 }
 

@@ -1,9 +1,14 @@
 /** Warnings of one request, sent as `Warning: 299 - "text"` (RFC 7234 §5.5) and shown by kubectl. */
 export class Warnings {
   readonly #texts = new Set<string>();
+  #length = 0;
 
+  /** Drops what cannot fit into the header, even if each rune takes two code units. */
   add(text: string): void {
-    this.#texts.add(text);
+    if (this.#length > 2 * runesMax) return;
+    const kept = text.slice(0, 2 * runesMax + 1);
+    if (!this.#texts.has(kept)) this.#length += Math.min(kept.length, runesPerTextMax);
+    this.#texts.add(kept);
   }
 
   /** Returns the header value, or `undefined` if there are no warnings. */

@@ -106,11 +106,8 @@ function applyPatch(resource: ServedResource, { current, patch, type }: PatchSte
 function checkPatchedFields(request: ApiRequest, step: PatchStep, result: JsonObject): void {
   if (step.options.fieldValidation === "Ignore") return;
   const { definition } = request.resource;
-  let problems = fieldProblems(request.resource, { value: result, duplicates: step.patch.duplicates });
-  if (problems.length === 0) return;
-  // The patch is not to blame for the unknown fields of the stored object.
-  const existing = new Set(fieldProblems(request.resource, { value: step.current, duplicates: [] }));
-  problems = problems.filter((problem) => !existing.has(problem));
+  const decoded = { value: result, duplicates: step.patch.duplicates };
+  const problems = fieldProblems(request.resource, decoded, step.current);
   if (problems.length === 0) return;
   if (step.options.fieldValidation === "Strict") {
     throw invalid({ group: definition.group, kind: definition.kind }, step.current.metadata.name ?? "", [

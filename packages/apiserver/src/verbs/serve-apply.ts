@@ -1,9 +1,9 @@
-import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound, type Json } from "@meridian/kube";
+import { badRequest, conflict, formatTime, isAlreadyExists, isNotFound } from "@meridian/kube";
 import type { HttpResponse } from "@meridian/runtime";
 import { readCore } from "../admission/stored-objects.ts";
 import { applyConfiguration, type ApplyRequest } from "../apply/apply-configuration.ts";
 import type { ApiContext } from "../context/api-context.ts";
-import { duplicateProblems, objectOfBody } from "../decoding/decode-object.ts";
+import { duplicateProblems, objectOfBody, unknownPaths } from "../decoding/decode-object.ts";
 import type { WriteOptions } from "../decoding/write-options.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeYamlText } from "../http/body.ts";
@@ -101,7 +101,7 @@ function configurationOf(request: ApiRequest, value: unknown): ApiObject {
     throw badRequest("metadata.managedFields must be nil");
   }
   // A manager cannot own a field that would be pruned, so `fieldValidation` does not apply.
-  const unknown = request.resource.version.schema.unknownFields(value as Json);
+  const unknown = unknownPaths(request.resource, value);
   if (unknown.length > 0) {
     const problems = unknown.map((path) => `.${path}: field not declared in schema`);
     throw badRequest(`failed to create typed patch object (${object.metadata.name}): ${problems.join(", ")}`);

@@ -49,6 +49,8 @@ class JsonDecoder {
   readonly unknownFields: string[] = [];
   readonly typeErrors: StatusCause[] = [];
   readonly #path: (string | number)[] = [];
+  /** The text of each prefix of the last reported path. */
+  readonly #prefixes: { readonly part: string | number; readonly text: string }[] = [];
   readonly #keepUnknown: boolean;
   #objectItems = 0;
   #hasNullObject = false;
@@ -154,10 +156,21 @@ class JsonDecoder {
     return value;
   }
 
+  /** Paths share their prefixes, so that many fields below a long or deep path do not each copy it. */
   #pathText(): string {
-    return this.#path
-      .map((part, index) => (typeof part === "number" ? `[${part}]` : index === 0 ? part : `.${part}`))
-      .join("");
+    let text = "";
+    for (let index = 0; index < this.#path.length; index++) {
+      const part = this.#path[index] ?? "";
+      const known = this.#prefixes[index];
+      if (known?.part === part) {
+        text = known.text;
+        continue;
+      }
+      text += typeof part === "number" ? `[${part}]` : index === 0 ? part : `.${part}`;
+      this.#prefixes.length = index;
+      this.#prefixes.push({ part, text });
+    }
+    return text;
   }
 }
 
