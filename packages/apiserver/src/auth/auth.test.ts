@@ -200,3 +200,16 @@ test("a review does not repeat a very large spec", async () => {
   const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
   assert.equal((await api.request("POST", path, { body, ...as("guest-token") })).status, 413);
 });
+
+test("the size limit of a review covers its whole body, before decoding and with aliases expanded", async () => {
+  await using api = await TestApi.start();
+  const path = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
+  for (const [contentType, body] of [
+    ["application/json", "{".repeat(300_000)],
+    ["application/yaml", `metadata: {name: &a ${"x".repeat(1_000)}, finalizers: [${"*a, ".repeat(300)}a]}`],
+  ] as const) {
+    const { status, text } = await api.request("POST", path, { body, contentType, ...as("guest-token") });
+    assert.equal(status, 413);
+    assert.match(text, /limit is 262144 bytes for a SelfSubjectReview/);
+  }
+});

@@ -13,7 +13,7 @@ import type { PolicyRule } from "../resource/rbac-objects.ts";
 import { Field } from "../resource/rules/field.ts";
 import { identifyToken } from "./authenticate.ts";
 
-/** Users without any role may create some reviews, and the response repeats the spec. */
+/** Users without any role may create some reviews, so they must be cheap to decode and to repeat in the response. */
 const reviewBytesMax = 256 * 1024;
 /** Enough for a user with thousands of groups. The limit for other bodies would let anyone block the server for seconds. */
 const yamlTokensMax = 10_000;
@@ -25,9 +25,18 @@ const tooManyRules = `the rules exceed the limit of ${rulesLengthMax} characters
 export async function serveReview(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const { kind } = request.resource.definition;
   const apiVersion = servedApiVersion(request.resource);
-  const { spec } = asJson(decodeKind(apiVersion, kind, decodeBody(request.http, yamlTokensMax).value));
-  if (encodeJson(spec ?? {}).length > reviewBytesMax)
-    throw requestEntityTooLarge(`limit is ${reviewBytesMax} for the spec of a ${kind}`);
+  const checkSize = (size: number): void => {
+    if (size > reviewBytesMax)
+      throw requestEntityTooLarge(
+        `limit is ${reviewBytesMax} bytes for a ${kind}; omit its metadata or shorten its spec`,
+      );
+  };
+  // Each step can multiply the size: first YAML aliases and protobuf, then zero values.
+  checkSize(request.http.body.length);
+  const { value } = decodeBody(request.http, yamlTokensMax);
+  checkSize(encodeJson(value).length);
+  const { spec } = asJson(decodeKind(apiVersion, kind, value));
+  checkSize(encodeJson(spec ?? {}).length);
   const status = await statusOf(context, request, spec);
   return respond(
     201,
