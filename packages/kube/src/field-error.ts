@@ -3,7 +3,7 @@ import type { StatusCause } from "./status.ts";
 
 const fieldLengthMax = 1_024;
 
-/** Returns the path of a child field: `childPath("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. */
+/** Returns the path of a child field: `childPath("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. A name is cut at 1,024 characters. */
 export function childPath(parent: string, field: string): string {
   // Every error below a field repeats its name.
   const name = field.length > fieldLengthMax ? `${field.slice(0, fieldLengthMax)}...` : field;

@@ -53,8 +53,8 @@ function tryDefaults(resource: ServedResource, object: ApiObject): ApiObject | u
 export function defaultWithinLimit(resource: ServedResource, object: ApiObject, old?: ApiObject): ApiObject {
   const defaulted = tryDefaults(resource, object);
   if (isStorable(defaulted)) return defaulted;
-  if (old !== undefined && !(isStorable(old) && tryDefaults(resource, old) !== undefined))
-    return defaulted ?? defaultObject(resource, object);
+  const wasTooLarge = old !== undefined && (!isStorable(old) || tryDefaults(resource, old) === undefined);
+  if (wasTooLarge) return defaulted ?? defaultObject(resource, object);
   throw requestEntityTooLarge(
     `limit is ${valueBytesMax} bytes for an object with its defaults; split the object`,
   );

@@ -91,7 +91,7 @@ function* listChunks(
   yield joined([Buffer.from("]}\n")]);
 }
 
-/** Joins the chunks if they are few, and otherwise encodes the rest as the client reads them. */
+/** Buffers a small list. The rest of a larger one is encoded as the client reads it. */
 function bodyOf(chunks: Generator<Uint8Array>): HttpResponse["body"] {
   const first: Uint8Array[] = [];
   for (let bytes = 0; bytes <= bufferedBytesMax;) {

@@ -3,7 +3,8 @@ import { type Json, jsonText } from "../json.ts";
 
 /** A compiled `enum`, so that checking a value takes no time in proportion to the list. */
 export interface EnumValues {
-  readonly has: (value: Json) => boolean;
+  /** The `canonicalJson` of each value. */
+  readonly allowed: ReadonlySet<string>;
   /** The values that an error lists. */
   readonly listed: readonly string[];
 }
@@ -24,5 +25,5 @@ export function compileEnum(values: readonly Json[]): EnumValues {
     }
     listed.push(text);
   }
-  return { has: (value) => allowed.has(canonicalJson(value)), listed };
+  return { allowed, listed };
 }

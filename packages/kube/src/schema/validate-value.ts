@@ -76,7 +76,11 @@ function validateType(value: Json, node: SchemaNode, path: string): StatusCause[
 }
 
 function validateEnum(value: Json, node: SchemaNode, { path, budget }: BudgetedContext): StatusCause[] {
-  if (node.enum === undefined || node.enum.has(value)) return [];
+  if (node.enum === undefined) return [];
+  const text = canonicalJson(value);
+  // A list or object takes far longer to serialize than a string of the same length.
+  if (typeof value === "object") budget.spend(text.length / 2);
+  if (node.enum.allowed.has(text)) return [];
   return budget.spendOn([notSupported(path, value, node.enum.listed)]);
 }
 

@@ -32,6 +32,12 @@ test("a value that takes too many steps is invalid, although no branch reports a
   assert.match(causes[0]!.message!, /validation takes over 5000000 steps; split the object/);
 });
 
+test("comparing a large object with an enum counts in every branch", () => {
+  const schema = compile({ type: "object", allOf: Array(50).fill({ not: { enum: [{}] } }) });
+  assert.deepEqual(schema.validate({ a: 1 }), []);
+  assert.match(schema.validate({ a: "x".repeat(500_000) })[0]!.message!, /validation takes over/);
+});
+
 test("an error repeats only the start of a long enum or field name", () => {
   const values = Array.from({ length: 20_000 }, (_, index) => `v${index}`);
   const schema = compile({ type: "object", additionalProperties: { type: "string", enum: values } });

@@ -109,7 +109,7 @@ function missingPermissions(check: Check, rules: readonly PolicyRule[]): readonl
         if (missing.length > 0) return missing;
         throw refusal(
           check,
-          `the escalation check exceeds the limit of ${stepsMax} steps; split the role, or ask for the verb escalate or bind on it`,
+          `the escalation check exceeds the limit of ${stepsMax} steps; split the role, or get the escalate or bind permission for it`,
         );
       }
       if (held.some(allowing(permission, work))) continue;
