@@ -1,5 +1,6 @@
 import type { OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { constants, type Http2ServerResponse } from "node:http2";
+import { TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
 import type { Endpoint } from "../endpoint.ts";
@@ -174,12 +175,11 @@ export class HttpExchange {
     if (body instanceof Uint8Array) {
       writeHead(response, status, Object.assign({}, headers, lengthHeader(status, body)));
       this.#answered = true;
-      const isSliced = body.length > sliceBytes;
-      if (!isSliced) response.end(body);
       this.#countBytes(Math.min(body.length, countedResponseBytesMax));
-      if (!isSliced) return;
-      await this.#write(body);
-      if (!this.#isClosed) response.end();
+      if (this.#needsSlices(body)) {
+        await this.#writeInSlices(body);
+        if (!this.#isClosed) response.end();
+      } else response.end(body);
     } else {
       writeHead(response, status, { ...headers });
       flushHead(response);
@@ -202,7 +202,7 @@ export class HttpExchange {
       if (this.#isClosed) return;
       if (next.done === true) break;
       const { value } = next;
-      if (value.length > sliceBytes) await this.#write(value);
+      if (this.#needsSlices(value)) await this.#writeInSlices(value);
       else if (value.length > 0 && !writeChunk(this.#response, value)) await this.#drained();
       if (this.#isClosed) return;
       this.#options.onProgress();
@@ -211,11 +211,14 @@ export class HttpExchange {
     this.#response.end();
   }
 
-  async #write(bytes: Uint8Array): Promise<void> {
-    // HTTP/2 has its own flow control, and copies only what it may send.
-    const step = isHttp2(this.#response) ? bytes.length : sliceBytes;
-    for (let at = 0; at < bytes.length && !this.#isClosed; at += step)
-      if (!writeChunk(this.#response, bytes.subarray(at, at + step))) await this.#drained();
+  /** HTTP/2 has its own flow control, and plain TCP copies nothing. */
+  #needsSlices({ length }: Uint8Array): boolean {
+    return length > sliceBytes && !isHttp2(this.#response) && this.#request.socket instanceof TLSSocket;
+  }
+
+  async #writeInSlices(bytes: Uint8Array): Promise<void> {
+    for (let at = 0; at < bytes.length && !this.#isClosed; at += sliceBytes)
+      if (!writeChunk(this.#response, bytes.subarray(at, at + sliceBytes))) await this.#drained();
   }
 
   #drained(): Promise<void> {
