@@ -26,7 +26,7 @@ const expansionByType: ReadonlyMap<string, number> = new Map(
 /** Enough for a certificate with 100 names. A larger DNSEndpoint counts as static records, and so keeps its room. */
 const challengeBytesMax = 256 * 1024;
 
-/** Whether these are few enough ACME challenges to come before other static records. */
+/** Whether all records are ACME challenges, and fit `challengeBytesMax`. */
 export function areChallenges(records: readonly DnsEndpointRecord[], bytes: number): boolean {
   return bytes > 0 && bytes <= challengeBytesMax && records.every(isChallengeRecord);
 }

@@ -132,7 +132,7 @@ export class RestartSharing {
       }
   }
 
-  /** The records take memory for every host, so they are published only if somebody may need them. */
+  /** The records take memory for every host, so they are published only if another replica or cluster may query them. */
   #hasFollowers(sessions: readonly PeerSession[]): boolean {
     if (sessions.length > 1 && sessions.some(({ isKeyed }) => !isKeyed)) return true;
     return this.#options.otherReplicas().length > 0;
@@ -210,7 +210,8 @@ export class RestartSharing {
   }
 
   async #confirm(session: PeerSession, keeper: Keeper): Promise<boolean> {
-    if (!session.confirmRestart(confirmedMs)) return true;
+    // A transferred view that is still in use needs only the window.
+    if (!session.confirmRestart(confirmedMs) || session.contact.mode === "copy") return true;
     const copying = this.#copying.getOrInsertComputed(session, () => ({
       copied: new Set(),
       absent: new Map(),
@@ -236,7 +237,10 @@ export class RestartSharing {
     await forEachParallel(hosts, parallelHosts, async (host) => {
       const records = isWanted() ? await keeper.query(keptLabel(geoTag, host)) : undefined;
       // Checked again, because the peer may have returned or authenticated during the query.
-      if (records === undefined || !isWanted()) return void (isComplete = false);
+      if (records === undefined || !isWanted()) {
+        isComplete = false;
+        return;
+      }
       const answer = parseKept(records, host);
       if (answer === undefined) return void absent.set(`${keeper.name} ${host}`, nowMs);
       copied.add(host);

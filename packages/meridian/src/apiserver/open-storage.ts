@@ -10,7 +10,7 @@ import type { EtcdFlags } from "./etcd-options.ts";
 /** A storage backend. `ephemeral` is `memory` without the log on disk. */
 export type StorageKind = "lmdb" | "memory" | "ephemeral";
 
-/** An eighth of this is the default limit of the history. */
+/** Below this memory limit, the history gets an eighth of it. Above, it keeps its default. */
 const fullHistoryMemoryBytes = 2 * 1024 ** 3;
 
 export interface EtcdChoice {
@@ -42,7 +42,11 @@ export async function openStorage(
   }
 }
 
-/** The history is held in memory and loaded at each start, so it must fit a container. @param memoryBytes 0 if there is no limit */
+/**
+ * The history is held in memory and loaded at each start, so it must fit a container.
+ *
+ * @param memoryBytes 0 if there is no limit
+ */
 export function retentionUnder(memoryBytes: number): { readonly bytesMax?: number } {
   const isSmall = memoryBytes > 0 && memoryBytes < fullHistoryMemoryBytes;
   return isSmall ? { bytesMax: Math.floor(memoryBytes / 8) } : {};
