@@ -13,7 +13,7 @@ interface ZoneDemand {
   bytes: number;
   /** The part of `bytes` for the hosts that are stored. */
   heldBytes: number;
-  /** What the stored hosts that are no longer declared took. New hosts get that room, so that a rename needs no other. */
+  /** The size of the hosts that are still stored but no longer declared. New hosts get that room, so that a rename fits a full budget. */
   vacatedBytes: number;
   /** See `Demand.partialBytes`. Empty while all hosts fit. */
   partialBytes: readonly number[];
@@ -104,10 +104,12 @@ export class PeerOnlyAdmission {
 
   /** Records the hosts in a stored peer-only DNSEndpoint. */
   setStored(key: string, hosts: readonly string[]): void {
-    for (const host of this.#storedByKey.get(key) ?? [])
+    const before = this.#storedByKey.get(key) ?? [];
+    for (const host of before)
       if (this.#keyByStoredHost.get(host) === key)
         this.#update(host, () => this.#keyByStoredHost.delete(host));
     for (const host of hosts) this.#update(host, () => this.#keyByStoredHost.set(host, key));
+    for (const host of before) if (!this.#keyByStoredHost.has(host)) this.#endVacancy(host);
     if (hosts.length > 0) this.#storedByKey.set(key, hosts);
     else this.#storedByKey.delete(key);
     this.#record();
@@ -143,19 +145,20 @@ export class PeerOnlyAdmission {
     demand.vacatedBytes += bytesOf(host);
   }
 
-  /** Ends the credit for hosts that are declared again, or no longer stored. */
-  #pruneVacated(): void {
-    for (const [host, demand] of this.#vacated) {
-      if (this.#keyByStoredHost.has(host) && !this.#demandByHost.has(host)) continue;
-      this.#vacated.delete(host);
-      demand.vacatedBytes -= bytesOf(host);
-    }
+  /** Call it when a host is declared again, or no longer stored. */
+  #endVacancy(host: string): void {
+    const demand = this.#vacated.get(host);
+    if (demand === undefined) return;
+    this.#vacated.delete(host);
+    demand.vacatedBytes -= bytesOf(host);
   }
 
   #assign(demand: ZoneDemand, hosts: Iterable<string>): void {
-    for (const host of hosts)
-      if (this.#demandByHost.get(host) !== demand)
-        this.#update(host, () => this.#demandByHost.set(host, demand));
+    for (const host of hosts) {
+      if (this.#demandByHost.get(host) === demand) continue;
+      this.#endVacancy(host);
+      this.#update(host, () => this.#demandByHost.set(host, demand));
+    }
   }
 
   /** Keeps the totals current, so that a change takes no time in proportion to the other hosts. */
@@ -174,7 +177,6 @@ export class PeerOnlyAdmission {
   }
 
   #record(): void {
-    this.#pruneVacated();
     let heldBytes = 0;
     for (const [zone, demand] of this.#zones) {
       heldBytes += demand.heldBytes;
