@@ -18,7 +18,7 @@ export function respond(
   options: { readonly form?: AcceptedForm; readonly warnings?: Warnings | undefined } = {},
 ): HttpResponse {
   const form = options.form ?? plainJson;
-  // JSON is valid YAML, and takes a hundredth of the time.
+  // JSON is valid YAML, and far faster to write.
   const isBlockStyle = form.syntax === "yaml" && yamlCostLeft(value, 0, yamlCostMax) >= 0;
   const text = isBlockStyle ? stringify(value) : `${encodeJson(value)}\n`;
   return respondText(status, text, { contentType: form.contentType, warnings: options.warnings });

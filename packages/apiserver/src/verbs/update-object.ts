@@ -135,9 +135,10 @@ async function attemptUpdate(
   // Rewriting an unchanged object is how clients migrate it to a new storage version.
   if (unchanged && !needsMigration(resource.definition, stored.record)) return old;
   if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
-  if (step.dryRun === true) return canBeRemoved(resource, next) ? next : objects.dryRun(resource, next);
-  if (canBeRemoved(resource, next)) return (await objects.remove(resource, stored)) ? next : undefined;
-  return objects.update(resource, next, stored);
+  const { dryRun = false } = step;
+  if (canBeRemoved(resource, next))
+    return dryRun || (await objects.remove(resource, stored)) ? next : undefined;
+  return dryRun ? objects.dryRun(resource, next) : objects.update(resource, next, stored);
 }
 
 export function withManagedFieldsOf(object: ApiObject, source: ApiObject): ApiObject {

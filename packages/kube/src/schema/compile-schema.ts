@@ -105,7 +105,8 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
   };
 }
 
-function validateAll(value: Json, node: SchemaNode, context: BudgetedContext): StatusCause[] {
+/** Runs all checks except the CEL rules. */
+export function validateAll(value: Json, node: SchemaNode, context: BudgetedContext): StatusCause[] {
   return [
     ...validateValue(value, node, context),
     ...validateEmbedded(value, node, context),

@@ -3,12 +3,10 @@ import { invalidValue } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
 import { compileRules } from "./cel/rule-node.ts";
 import { validateRules } from "./cel/validate-rules.ts";
+import { validateAll } from "./compile-schema.ts";
 import { prune } from "./prune.ts";
 import { compileNode } from "./schema-node.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
-import { validateEmbedded } from "./validate-embedded.ts";
-import { validateLists } from "./validate-lists.ts";
-import { validateValue } from "./validate-value.ts";
 import { ValidationBudget } from "./validation-budget.ts";
 
 /** Checks that each default in a schema is valid against its own node, including CEL rules, and has no unknown fields. */
@@ -29,11 +27,9 @@ function validateDefault(schema: StructuralSchema, path: string): StatusCause[] 
   const node = compileNode(schema);
   const pruned = prune(value, { node, path, isResource: node.embedsResource });
   if (!deepEqual(pruned, value)) return [invalidValue(path, value, "must not have unknown fields")];
-  const causes = ValidationBudget.run({ path, isLimited: true }, (budget) => [
-    ...validateValue(value, node, { path, budget }),
-    ...validateEmbedded(value, node, { path, budget }),
-    ...validateLists(value, node, { path }),
-  ]);
+  const causes = ValidationBudget.run({ path, isLimited: true }, (budget) =>
+    validateAll(value, node, { path, budget }),
+  );
   if (causes.length > 0) return causes;
   // `validateRuleSchemas` reports the rules that do not compile.
   const rules = compileRules(node, { isResource: false, onProblem: () => {} });

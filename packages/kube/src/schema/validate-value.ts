@@ -150,8 +150,8 @@ function validateFields(
   const oldObject = old !== undefined && isJsonObject(old) ? old : {};
   const at = (name: string): string => childPath(path, name);
   const names = Object.keys(object);
-  // A field that is not visited costs a fraction of a step.
-  budget.spend(0, 4 * (names.length + node.required.length));
+  // Looking a field up costs a quarter of a step, even if it is not validated.
+  budget.spend((names.length + node.required.length) / 4);
   const missing = node.required.filter((name) => !Object.hasOwn(object, name));
   const causes = budget.spendOn(missing.map((name) => required(at(name))));
   for (const name of names) {
