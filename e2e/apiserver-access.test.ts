@@ -87,10 +87,8 @@ describe("access control", { skip }, () => {
 
   before(async () => {
     const apiserverArgs = ["--feature-gates=ConstrainedImpersonation=false"];
-    [plane, meridian] = await Promise.all([
-      startRealControlPlane({ apiserverArgs }),
-      startMeridianApiserver(),
-    ]);
+    plane = await startRealControlPlane({ apiserverArgs });
+    meridian = await startMeridianApiserver();
     kubeconfigs = [await plane.kubeconfigFile("admin", { by: "token" }), meridian.kubeconfigFile];
   });
   after(async () => {

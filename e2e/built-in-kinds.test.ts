@@ -29,10 +29,11 @@ describe("the built-in kinds", { skip: (await realControlPlaneAbsence()) ?? fals
   let ours: MeridianApiserver;
 
   before(async () => {
-    [plane, ours] = await Promise.all([
-      startRealControlPlane({ apiserverArgs: ["--allow-privileged"], serviceAccountAdmission: true }),
-      startMeridianApiserver(),
-    ]);
+    plane = await startRealControlPlane({
+      apiserverArgs: ["--allow-privileged"],
+      serviceAccountAdmission: true,
+    });
+    ours = await startMeridianApiserver();
     real = { url: plane.url, caPem: plane.caPem, token: plane.tokens.admin };
   });
   after(async () => {

@@ -24,7 +24,8 @@ if (await enterNamespace()) {
     };
 
     before(async () => {
-      [fleet, browser] = await Promise.all([Fleet.start(), startBrowser()]);
+      fleet = await Fleet.start();
+      browser = await startBrowser();
       url = await consoleUrl(fleet);
     });
     after(() => Promise.all([browser?.close(), fleet?.stop()]));
