@@ -2,10 +2,10 @@ import { isAlias, isMap, isNode, isPair, isScalar, isSeq, type Document, type Pa
 import { depthMax } from "./yaml-depth.ts";
 import { nonBreakingSpaceError, YamlError } from "./yaml-error.ts";
 import type { YamlEntry, YamlNode, YamlScalar } from "./yaml-node.ts";
-import type { YamlUsage } from "./yaml-size.ts";
+import { charactersPerToken, type YamlUsage } from "./yaml-size.ts";
 
 /** How much the aliases and merge keys of one file, or of those that share a `YamlUsage`, may expand to. Each value counts as its text plus `nodeBytes`. */
-const expansionBytesMax = 16 * 2 ** 20;
+const expansionMiBMax = 16;
 const nodeBytes = 16;
 /** The memory of an empty object, with room for the garbage collector. No value takes more for its text. */
 const heldNodeBytes = 96;
@@ -15,6 +15,7 @@ interface ResolverOptions {
   /** Set if invalid bytes were replaced with U+FFFD. */
   readonly encodingError: { readonly reason: string } | undefined;
   readonly keepDuplicateKeys?: boolean;
+  readonly tokensMax?: number;
   readonly usage: YamlUsage;
 }
 
@@ -84,10 +85,11 @@ export class NodeResolver {
 
   #expand(cause: string, bytes: number, line: number): void {
     this.#expansionBytes += bytes;
-    const { usage } = this.#options;
-    if (usage.expansionBytes + this.#expansionBytes <= expansionBytesMax) return;
-    const problem = `${cause} expand to more than ${expansionBytesMax / 2 ** 20} MiB`;
-    if (this.#expansionBytes > expansionBytesMax) throw new YamlError(line, problem);
+    const { usage, tokensMax = Infinity } = this.#options;
+    const limitMiB = Math.min(expansionMiBMax, Math.ceil((tokensMax * charactersPerToken) / 2 ** 20));
+    if (usage.expansionBytes + this.#expansionBytes <= limitMiB * 2 ** 20) return;
+    const problem = `${cause} expand to more than ${limitMiB} MiB`;
+    if (this.#expansionBytes > limitMiB * 2 ** 20) throw new YamlError(line, problem);
     usage.isOverLimit = true;
     throw new YamlError(
       line,

@@ -131,6 +131,12 @@ for (const [name, text] of [
     assert.throws(() => readYaml(text, { tokensMax: 1_000 }), /exceeds the limit of 1000/);
   });
 
+test("a token limit lowers the limit on aliases", () => {
+  const text = `a: &a ${"x".repeat(10_000)}\nb: [${"*a, ".repeat(300)}]`;
+  assert.equal(readYaml(text).kind, "map");
+  assert.throws(() => readYaml(text, { tokensMax: 10_000 }), /aliases expand to more than 2 MiB/);
+});
+
 test("nested merge keys count as expansion", () => {
   const keys = Array.from({ length: 6_000 }, (_, index) => `k${index}`).join();
   assert.throws(

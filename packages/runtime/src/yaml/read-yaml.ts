@@ -11,7 +11,7 @@ import { linearTimeTags } from "./yaml-tags.ts";
 export interface ReadYamlOptions {
   /** Return duplicate keys as separate entries instead of throwing, for callers with their own rule. */
   readonly keepDuplicateKeys?: boolean;
-  /** A limit on keys, values and punctuation marks. The limit that the process's memory sets always applies. */
+  /** A limit on keys, values and punctuation marks, which also limits how far aliases expand. The limit that the process's memory sets always applies. */
   readonly tokensMax?: number;
 }
 

@@ -7,7 +7,7 @@ const tokenBytes = 768;
 const defaultHeapBytesMin = 256 * 2 ** 20;
 /** A line costs less than a token, even inside a scalar. */
 const linesPerToken = 4;
-const charactersPerToken = 128;
+export const charactersPerToken = 128;
 /** The parser builds a double-quoted string character by character, at about 50 bytes each. */
 const quotedCharactersPerToken = 16;
 const commentTokens = 0.5;
