@@ -169,3 +169,19 @@ test("unknown fields at the top level are dropped, unless the schema preserves t
   await api.advance(10);
   assert.equal((await post("kept"))["extra"], 1);
 });
+
+test("a dependent with thousands of references to large objects is collected", async () => {
+  await using api = await TestApi.start();
+  const path = "/api/v1/namespaces/default/configmaps";
+  for (let at = 0; at < 40; at++)
+    await api.given(path, { metadata: { name: `o${at}` }, data: { a: "x".repeat(900_000) } });
+  const ownerReferences = Array.from({ length: 10_000 }, (_, at) => ({
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    name: `o${at % 40}`,
+    uid: `former-${at}`,
+  }));
+  await api.given(path, { metadata: { name: "dependent", ownerReferences } });
+  await api.advance(2_000);
+  assert.equal((await api.get(`${path}/dependent`)).status, 404);
+});

@@ -172,6 +172,23 @@ test("orphaned dependents are kept and lose the owner reference", async () => {
   assert.equal(body["metadata"]?.["ownerReferences"], undefined);
 });
 
+test("owners that orphan a dependent at the same time are removed in one write", async () => {
+  await using api = await TestApi.start();
+  const metadata = (name: string) => ({ name, finalizers: ["orphan"] });
+  const owners = [];
+  for (let at = 0; at < 20; at++) owners.push(await api.given(secretsPath, { metadata: metadata(`o${at}`) }));
+  const live = await api.given(configMapsPath, configMap("live"));
+  await api.given(configMapsPath, owned("child", [...owners, live]));
+  const revision = async () => Number((await api.get(secretsPath)).body["metadata"]?.["resourceVersion"]);
+  const before = await revision();
+  await Promise.all(owners.map((_, at) => api.delete(`${secretsPath}/o${at}`)));
+  await api.advance(2_000);
+  const { body } = await api.get(`${configMapsPath}/child`);
+  assert.deepEqual(body["metadata"]?.["ownerReferences"], [reference(live)]);
+  // Each owner is marked and then removed.
+  assert.equal((await revision()) - before, 2 * owners.length + 1);
+});
+
 test("custom resources can be owners and dependents", async () => {
   await using api = await TestApi.start();
   await api.given(definitionsPath, widgetDefinition());

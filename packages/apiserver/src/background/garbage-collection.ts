@@ -2,8 +2,7 @@ import { isConflict, parseApiVersion, type OwnerReference } from "@meridian/kube
 import { Wakeup } from "@meridian/runtime";
 import type { ApiContext } from "../context/api-context.ts";
 import { listAndWatch, type StoreStep } from "../context/list-and-watch.ts";
-import { storedMetadata } from "../objects/object-codec.ts";
-import { type ObjectRef, rootKey } from "../objects/object-store.ts";
+import { objectKeyOf, type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import { ignoreNotFound, updateByUid } from "../verbs/concurrent-writes.ts";
 import type { PropagationPolicy } from "../verbs/delete-options.ts";
@@ -91,7 +90,7 @@ class Collector {
     const resource = this.#resourceOf(folder);
     if (resource === undefined) return void this.#unserved.set(key, record);
     this.#unserved.delete(key);
-    const node = nodeOf(storedMetadata(record), { key, folder });
+    const node = nodeOf(record, folder);
     const replaced = this.#graph.at(key);
     if (replaced !== undefined && replaced.uid !== node.uid) this.#delete(key);
     this.#graph.put(node);
@@ -158,7 +157,7 @@ class Collector {
         return;
       case "orphaning":
         for (const dependent of this.#graph.dependentsOf(node.uid))
-          await this.#dropOwners(dependent, new Set([node.uid]));
+          await this.#dropOwners(dependent, this.#orphaningOwners(dependent).add(node.uid));
         await this.#removeFinalizer(resource, node, orphanFinalizer);
         return;
       case "background":
@@ -166,6 +165,12 @@ class Collector {
       case "no":
         if (node.owners.length > 0) await this.#collect(resource, node);
     }
+  }
+
+  /** These are removed together, because each write costs as much as the dependent is large. */
+  #orphaningOwners({ owners }: GraphNode): Set<string> {
+    const uids = owners.map(({ uid }) => uid);
+    return new Set(uids.filter((uid) => this.#graph.get(uid)?.deleting === "orphaning"));
   }
 
   /**
@@ -178,7 +183,7 @@ class Collector {
       return;
 
     const owners = metadata.ownerReferences ?? [];
-    const states = await Promise.all(owners.map((owner) => this.#stateOf(owner, node)));
+    const states = await Array.fromAsync(owners, (owner) => this.#stateOf(owner, node));
     if (states.includes("unknown")) this.#unresolved.add(node.key);
     if (owners.length === 0 || states.includes("unknown")) return;
     const gone = new Set(owners.filter((_, index) => states[index] !== "live").map(({ uid }) => uid));
@@ -223,16 +228,14 @@ class Collector {
     if (resource === undefined) return "unknown";
     const { namespaced } = resource.definition;
     if (namespaced && dependent.namespace === undefined) return "unknown";
-    const ref: ObjectRef =
-      namespaced && dependent.namespace !== undefined
-        ? { name: owner.name, namespace: dependent.namespace }
-        : { name: owner.name };
-    const stored = await this.#context.objects.read(resource, ref);
-    const { metadata } = stored?.object ?? { metadata: undefined };
-    if (metadata === undefined || metadata.uid !== owner.uid) return "gone";
-    const waits =
-      metadata.deletionTimestamp !== undefined && (metadata.finalizers ?? []).includes(foregroundFinalizer);
-    return waits ? "waiting" : "live";
+    const key = objectKeyOf(resource.definition, { name: owner.name, namespace: dependent.namespace });
+    const record = await this.#context.objects.storage.get(key);
+    if (record === undefined) return "gone";
+    // A large owner can have thousands of references, so it is only parsed if the graph is behind.
+    const known = this.#graph.at(key);
+    const current = known?.revision === record.modRevision ? known : nodeOf(record, folderOf(key));
+    if (current.uid !== owner.uid) return "gone";
+    return current.deleting === "foreground" ? "waiting" : "live";
   }
 
   async #dropOwners(node: GraphNode, gone: ReadonlySet<string>): Promise<void> {

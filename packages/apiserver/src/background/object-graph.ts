@@ -1,9 +1,12 @@
-import type { ObjectMeta, OwnerReference } from "@meridian/kube";
+import type { OwnerReference } from "@meridian/kube";
+import { storedMetadata } from "../objects/object-codec.ts";
+import type { Revision, StoredRecord } from "../storage/storage.ts";
 import { foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 
 /** The garbage collector's view of an object. */
 export interface GraphNode {
   readonly key: string;
+  readonly revision: Revision;
   readonly uid: string;
   /** The storage folder of its resource, as `group/plural`. */
   readonly folder: string;
@@ -61,10 +64,7 @@ export class ObjectGraph {
   }
 }
 
-export function nodeOf(
-  metadata: ObjectMeta,
-  place: { readonly key: string; readonly folder: string },
-): GraphNode {
+export function nodeOf(record: StoredRecord, folder: string): GraphNode {
   const {
     deletionTimestamp,
     finalizers = [],
@@ -72,10 +72,11 @@ export function nodeOf(
     namespace,
     ownerReferences = [],
     uid = "",
-  } = metadata;
+  } = storedMetadata(record);
   return {
-    key: place.key,
-    folder: place.folder,
+    key: record.key,
+    revision: record.modRevision,
+    folder,
     uid,
     name,
     namespace,
