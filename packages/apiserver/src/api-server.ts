@@ -22,6 +22,7 @@ import { WriteLedger } from "./context/write-ledger.ts";
 import { servePublicPath } from "./discovery/health.ts";
 import { respondStatus, respondText } from "./http/respond.ts";
 import { Warnings } from "./http/warnings.ts";
+import { ObjectCodec } from "./objects/object-codec.ts";
 import { ObjectStore } from "./objects/object-store.ts";
 import { builtInResources } from "./resource/builtin/built-in-resources.ts";
 import { ResourceRegistry } from "./resource/registry.ts";
@@ -47,6 +48,8 @@ export interface ApiServerOptions extends ServiceRangeOptions {
   readonly rootCaPem?: string | undefined;
   /** Where clients reach this server. It is listed in the endpoints of the Service `default/kubernetes`. */
   readonly advertise?: Endpoint | undefined;
+  /** The memory for decoded objects, which selectors and tables read. The default is 128 MiB. */
+  readonly decodeCacheBytesMax?: number | undefined;
   /** Background controllers to turn off. All run by default. */
   readonly disabledControllers?: readonly BackgroundController[];
 }
@@ -75,7 +78,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
   setMaxListeners(0, closing.signal);
   const admission: AdmissionPlugin[] = [];
   const store = {
-    objects: new ObjectStore(options.storage),
+    objects: new ObjectStore(options.storage, new ObjectCodec(options.decodeCacheBytesMax)),
     registry: new ResourceRegistry(builtInResources()),
     closing: closing.signal,
   };

@@ -41,6 +41,7 @@ export function classDefaults({ objects, registry }: ApiContext): AdmissionPlugi
           return object;
         const [chosen] = (await objects.all(classes))
           .filter(({ metadata }) => row.markers.some((marker) => metadata.annotations?.[marker] === "true"))
+          .toArray()
           .sort((a, b) => createdAt(b).localeCompare(createdAt(a)));
         return chosen === undefined
           ? object

@@ -9,7 +9,7 @@ import { specOf, withSpec } from "../resource/rules/workloads/object-spec.ts";
 
 /** Resolves a Pod's PriorityClass, and allows only one class to be the default. */
 export function priority(context: ApiContext): AdmissionPlugin {
-  const classes = (): Promise<readonly ApiObject[]> =>
+  const classes = (): Promise<IteratorObject<ApiObject>> =>
     context.objects.all(context.registry.builtIn("scheduling.k8s.io", "priorityclasses"));
   return (request) => {
     if (request.operation === "DELETE") return undefined;
@@ -25,7 +25,7 @@ export function priority(context: ApiContext): AdmissionPlugin {
   };
 }
 
-function checkSingleDefault(object: ApiObject, classes: readonly ApiObject[]): void {
+function checkSingleDefault(object: ApiObject, classes: IteratorObject<ApiObject>): void {
   const { name = "" } = object.metadata;
   const other = classes.find((stored) => stored["globalDefault"] === true && stored.metadata.name !== name);
   if (object["globalDefault"] !== true || other === undefined) return;
@@ -33,7 +33,7 @@ function checkSingleDefault(object: ApiObject, classes: readonly ApiObject[]): v
   throw forbidden({ group: "scheduling.k8s.io", plural: "priorityclasses" }, name, message);
 }
 
-function withPriority(pod: ApiObject, classes: readonly ApiObject[]): ApiObject {
+function withPriority(pod: ApiObject, classes: IteratorObject<ApiObject>): ApiObject {
   const spec = specOf(pod);
   const { text: name } = spec.at("priorityClassName");
   const chosen = classes.find((stored) =>

@@ -17,5 +17,5 @@ export async function listInNamespace<T extends KubeObject>(
   { group = "", plural }: { readonly group?: string; readonly plural: string },
   namespace: string,
 ): Promise<T[]> {
-  return (await objects.all(registry.builtIn(group, plural), namespace)) as unknown as T[];
+  return (await objects.all(registry.builtIn(group, plural), namespace)).toArray() as unknown as T[];
 }

@@ -1,6 +1,6 @@
 import { parseTime } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
-import { collectionPrefix, refOf } from "../objects/object-store.ts";
+import { refOf } from "../objects/object-store.ts";
 import { lastSeenOf } from "../resource/builtin/events.ts";
 import { ignoreOutdated } from "../verbs/concurrent-writes.ts";
 import { defaultDeleteOptions } from "../verbs/delete-options.ts";
@@ -9,7 +9,6 @@ import { deleteObject } from "../verbs/delete.ts";
 /** How long an event is retained after its last occurrence. */
 const eventTtlMs = 60 * 60 * 1_000;
 const sweepEveryMs = 60_000;
-const pageSize = 500;
 
 /** Deletes events that are older than an hour, until the server closes. */
 export async function runEventExpiry(context: ApiContext): Promise<void> {
@@ -30,18 +29,12 @@ export async function runEventExpiry(context: ApiContext): Promise<void> {
 
 async function deleteOldEvents(context: ApiContext, olderThan: number): Promise<void> {
   const events = context.registry.builtIn("", "events");
-  const prefix = collectionPrefix(events.definition);
-  let after: string | undefined;
-  do {
-    const page = await context.objects.list(events, { prefix, limit: pageSize, after });
-    for (const { object } of page.objects) {
-      const lastSeen = parseTime(lastSeenOf(object));
-      if (lastSeen === undefined || lastSeen >= olderThan) continue;
-      const { resourceVersion = "" } = object.metadata;
-      const options = { ...defaultDeleteOptions, preconditions: { resourceVersion } };
-      // The event may already be deleted, or may have just recurred.
-      await deleteObject(context, events, { ref: refOf(object), options }).catch(ignoreOutdated);
-    }
-    after = page.remaining > 0 ? page.records.at(-1)?.key : undefined;
-  } while (after !== undefined);
+  for (const object of await context.objects.all(events)) {
+    const lastSeen = parseTime(lastSeenOf(object));
+    if (lastSeen === undefined || lastSeen >= olderThan) continue;
+    const { resourceVersion = "" } = object.metadata;
+    const options = { ...defaultDeleteOptions, preconditions: { resourceVersion } };
+    // The event may already be deleted, or may have just recurred.
+    await deleteObject(context, events, { ref: refOf(object), options }).catch(ignoreOutdated);
+  }
 }

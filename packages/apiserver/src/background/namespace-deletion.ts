@@ -1,9 +1,10 @@
 import { deepEqual, setCondition, type Condition } from "@meridian/kube";
 import type { ApiContext } from "../context/api-context.ts";
 import { listAndWatch } from "../context/list-and-watch.ts";
-import { collectionPrefix, refOf } from "../objects/object-store.ts";
+import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource, storedResource } from "../resource/definition.ts";
 import { finalizersOf, namespaceFinalizer, withFinalizers } from "../resource/rules/namespace.ts";
+import type { Revision } from "../storage/storage.ts";
 import { ignoreNotFound, updateByUid } from "../verbs/concurrent-writes.ts";
 import { deleteObject } from "../verbs/delete.ts";
 import { retryUntilDone } from "./retrying.ts";
@@ -40,6 +41,7 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
   let finalized = false;
   let reported: readonly NewCondition[] = [];
   for (;;) {
+    const revisions = await revisionsOf(context, name);
     const namespace = (await context.objects.read(namespaces, { name }))?.object;
     // Another server may have finished the deletion, and a user may have reused the name.
     if (namespace === undefined ? !finalized : namespace.metadata.deletionTimestamp === undefined) return;
@@ -54,7 +56,9 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
       await update("status", (current) => withConditions(current, conditions, context.runtime.clock.now()));
     reported = conditions;
     if (left.length > 0) {
-      await context.runtime.clock.sleep(retryMs, context.closing);
+      // A round decodes every object, and a finalizer can stay for months.
+      do await context.runtime.clock.sleep(retryMs, context.closing);
+      while (deepEqual(await revisionsOf(context, name), revisions));
     } else if ((await contentOf(context, name, namespacedResources(context))).length === 0) {
       await update("finalize", (current) =>
         withFinalizers(
@@ -71,7 +75,7 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
 async function deleteContent(
   context: ApiContext,
   namespace: string,
-  uid: string | undefined,
+  namespaceUid: string | undefined,
 ): Promise<readonly Content[]> {
   const namespaces = context.registry.builtIn("", "namespaces");
   const all = namespacedResources(context);
@@ -80,11 +84,10 @@ async function deleteContent(
     const content = await contentOf(context, namespace, resources);
     // The objects are listed before the namespace is read, so that none of a recreated namespace are deleted.
     const current = await context.objects.read(namespaces, { name: namespace });
-    if (current?.object.metadata.uid !== uid) return [];
-    for (const { object, resource } of content) {
-      const preconditions = { uid: object.metadata.uid ?? "" };
-      const options = { dryRun: false, propagationPolicy: "Background", preconditions } as const;
-      await ignoreNotFound(deleteObject(context, resource, { ref: refOf(object), options }));
+    if (current?.object.metadata.uid !== namespaceUid) return [];
+    for (const { resource, name, uid } of content) {
+      const options = { dryRun: false, propagationPolicy: "Background", preconditions: { uid } } as const;
+      await ignoreNotFound(deleteObject(context, resource, { ref: { namespace, name }, options }));
     }
     const left = await contentOf(context, namespace, resources);
     if (left.length > 0) return left;
@@ -94,7 +97,9 @@ async function deleteContent(
 
 interface Content {
   readonly resource: ServedResource;
-  readonly object: ApiObject;
+  readonly name: string;
+  readonly uid: string;
+  readonly finalizers: readonly string[];
 }
 
 async function contentOf(
@@ -102,12 +107,25 @@ async function contentOf(
   namespace: string,
   resources: readonly ServedResource[],
 ): Promise<Content[]> {
-  const lists = await Promise.all(
-    resources.map(async (resource) =>
-      (await context.objects.all(resource, namespace)).map((object) => ({ resource, object })),
-    ),
-  );
-  return lists.flat();
+  const content: Content[] = [];
+  for (const resource of resources)
+    for (const { metadata } of await context.objects.all(resource, namespace)) {
+      const { name = "", uid = "", finalizers = [] } = metadata;
+      content.push({ resource, name, uid, finalizers });
+    }
+  return content;
+}
+
+/** The revisions of a namespace and of its objects. They differ after any write to one of them. */
+async function revisionsOf(context: ApiContext, name: string): Promise<readonly (Revision | undefined)[]> {
+  const { objects, registry } = context;
+  const key = objectKeyOf(registry.builtIn("", "namespaces").definition, { name });
+  const revisions = [(await objects.storage.get(key))?.modRevision];
+  for (const { definition } of namespacedResources(context)) {
+    const { records } = await objects.storage.list({ prefix: collectionPrefix(definition, name) });
+    for (const { modRevision } of records) revisions.push(modRevision);
+  }
+  return revisions;
 }
 
 /** Returns one resource per storage folder, because two API groups can serve the same objects. */
@@ -122,7 +140,7 @@ function namespacedResources(context: ApiContext): readonly ServedResource[] {
 }
 
 function conditionsOf(left: readonly Content[]): readonly NewCondition[] {
-  const waiting = left.filter(({ object }) => (object.metadata.finalizers ?? []).length > 0);
+  const waiting = left.filter(({ finalizers }) => finalizers.length > 0);
   return [
     condition("NamespaceDeletionDiscoveryFailure", "False", [
       "ResourcesDiscovered",
@@ -143,7 +161,7 @@ function conditionsOf(left: readonly Content[]): readonly NewCondition[] {
         ])
       : condition("NamespaceContentRemaining", "True", [
           "SomeResourcesRemain",
-          `Some resources are remaining: ${counted(left.map(({ object }) => object.kind))}`,
+          `Some resources are remaining: ${counted(left.map(({ resource }) => resource.definition.kind))}`,
         ]),
     waiting.length === 0
       ? condition("NamespaceFinalizersRemaining", "False", [
@@ -152,7 +170,7 @@ function conditionsOf(left: readonly Content[]): readonly NewCondition[] {
         ])
       : condition("NamespaceFinalizersRemaining", "True", [
           "SomeFinalizersRemain",
-          `Some content in the namespace has finalizers remaining: ${counted(waiting.flatMap(({ object }) => object.metadata.finalizers ?? []))}`,
+          `Some content in the namespace has finalizers remaining: ${counted(waiting.flatMap(({ finalizers }) => finalizers))}`,
         ]),
   ];
 }

@@ -54,7 +54,7 @@ interface PodSpec {
 
 async function isInUse(context: ApiContext, object: ApiObject): Promise<boolean> {
   const { name, namespace } = object.metadata;
-  const list = (kind: string, namespace?: string): Promise<readonly ApiObject[]> =>
+  const list = (kind: string, namespace?: string): Promise<IteratorObject<ApiObject>> =>
     context.objects.all(resourceOf(context, { apiVersion: "v1", kind }), namespace);
   const specOf = (each: ApiObject): JsonObject => each["spec"] as JsonObject;
   if (object.kind === "PersistentVolumeClaim") {
@@ -66,9 +66,8 @@ async function isInUse(context: ApiContext, object: ApiObject): Promise<boolean>
     const isBound = (object["status"] as JsonObject)["phase"] === "Bound";
     return isBound && claims.some((claim) => specOf(claim)["volumeName"] === name);
   }
-  return [...claims, ...(await list("PersistentVolume"))].some(
-    (user) => specOf(user)["volumeAttributesClassName"] === name,
-  );
+  const usesClass = (user: ApiObject): boolean => specOf(user)["volumeAttributesClassName"] === name;
+  return claims.some(usesClass) || (await list("PersistentVolume")).some(usesClass);
 }
 
 /** A Pod uses its claims from when it is scheduled. */

@@ -222,13 +222,12 @@ class CrdController {
       // Another server may have finished this deletion, and the objects may belong to a new CRD of the same name.
       const stored = await this.#context.objects.read(this.#crds, { name });
       if (stored?.object.metadata.uid !== crd.metadata.uid) return;
-      if (objects.length === 0) break;
       for (const object of objects) {
         if (object.metadata.deletionTimestamp !== undefined) continue;
         const options = { ...defaultDeleteOptions, preconditions: { uid: object.metadata.uid ?? "" } };
         await ignoreNotFound(deleteObject(this.#context, resource, { ref: refOf(object), options }));
       }
-      const { remaining, records } = await this.#context.objects.list(resource, {
+      const { remaining, records } = await this.#context.objects.storage.list({
         prefix: collectionPrefix(definition),
         limit: 1,
       });

@@ -9,6 +9,7 @@ import {
 } from "../resource/definition.ts";
 import { decodeTrustedJson, encodeJson } from "../json/json-text.ts";
 import type { StoredRecord } from "../storage/storage.ts";
+import { DecodeCache } from "./decode-cache.ts";
 import { type ObjectJson, objectJsonOf } from "./object-json.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 import { prunedAndDefaulted } from "./schema-defaults.ts";
@@ -29,33 +30,26 @@ export function storedMetadata(record: StoredRecord): ObjectMeta {
   return (JSON.parse(decoder.decode(record.value)) as ApiObject).metadata;
 }
 
-/** The cache limit, measured in encoded bytes. The decoded objects take several times as much memory. */
-const decodedBytesMax = 32 * 1024 * 1024;
-
 type Version = ServedResource["version"];
 
 /** Converts stored values to objects or JSON in the requested API version. The caches are keyed by the value's identity. */
 export class ObjectCodec {
-  /** Oldest first. */
-  readonly #decoded = new Map<Uint8Array, Map<Version, ApiObject>>();
-  #decodedBytes = 0;
+  readonly #decoded: DecodeCache;
   /** An entry shares the stored bytes, unless the API version or new defaults make the JSON differ from them. */
   readonly #json = new WeakMap<Version, WeakMap<Uint8Array, ObjectJson>>();
 
+  constructor(cacheBytesMax?: number) {
+    this.#decoded = new DecodeCache(cacheBytesMax);
+  }
+
   decode(resource: ServedResource, record: StoredRecord): ApiObject {
     const { value } = record;
-    let versions = this.#decoded.get(value);
-    let object = versions?.get(resource.version);
+    let object = this.#decoded.get(value, resource.version);
     if (object !== undefined) return object;
     object = parseStored(resource, record);
     const hasDefaults = this.#json.get(resource.version)?.get(value)?.bytes === value;
     if (!hasDefaults) object = withDefaults(resource, object);
-    if (versions === undefined) {
-      this.#makeRoom(value.length);
-      this.#decoded.set(value, (versions = new Map<Version, ApiObject>()));
-      this.#decodedBytes += value.length;
-    }
-    versions.set(resource.version, object);
+    this.#decoded.add(value, resource.version, object);
     return object;
   }
 
@@ -64,8 +58,7 @@ export class ObjectCodec {
     const known = this.#json.get(resource.version)?.get(value);
     if (known !== undefined) return known;
     const object =
-      this.#decoded.get(value)?.get(resource.version) ??
-      withDefaults(resource, parseStored(resource, record));
+      this.#decoded.get(value, resource.version) ?? withDefaults(resource, parseStored(resource, record));
     const json = objectJsonOf(object);
     return this.remember(
       resource,
@@ -90,16 +83,7 @@ export class ObjectCodec {
 
   /** Drops the decoded objects of a value. */
   evict(value: Uint8Array): void {
-    if (this.#decoded.delete(value)) this.#decodedBytes -= value.length;
-  }
-
-  /** Evicts in bulk, because finding the oldest entry of a Map has to skip the deleted ones. */
-  #makeRoom(bytes: number): void {
-    if (this.#decodedBytes + bytes <= decodedBytesMax) return;
-    for (const value of this.#decoded.keys()) {
-      if (this.#decodedBytes + bytes <= 0.9 * decodedBytesMax) return;
-      this.evict(value);
-    }
+    this.#decoded.evict(value);
   }
 }
 

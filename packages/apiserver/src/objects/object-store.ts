@@ -14,7 +14,7 @@ import type {
   WriteResult,
 } from "../storage/storage.ts";
 import { convertForWrite, convertObject, convertRecords } from "./conversion.ts";
-import { encodeStored, ObjectCodec } from "./object-codec.ts";
+import { encodeStored, type ObjectCodec } from "./object-codec.ts";
 import type { ObjectJson } from "./object-json.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
@@ -47,15 +47,15 @@ export class ObjectStore {
   readonly #codec: ObjectCodec;
   readonly #onWrite: WriteListener;
 
-  constructor(storage: Storage, parts?: { readonly codec: ObjectCodec; readonly onWrite: WriteListener }) {
+  constructor(storage: Storage, codec: ObjectCodec, onWrite: WriteListener = ignoreWrite) {
     this.storage = storage;
-    this.#codec = parts?.codec ?? new ObjectCodec();
-    this.#onWrite = parts?.onWrite ?? ignoreWrite;
+    this.#codec = codec;
+    this.#onWrite = onWrite;
   }
 
   /** Returns a view of this store that calls `onWrite` after each write made through it. */
   withWriteListener(onWrite: WriteListener): ObjectStore {
-    return new ObjectStore(this.storage, { codec: this.#codec, onWrite });
+    return new ObjectStore(this.storage, this.#codec, onWrite);
   }
 
   /** Does not call a conversion webhook, so with one only the metadata is reliable unless the record was converted. */
@@ -158,20 +158,14 @@ export class ObjectStore {
     return true;
   }
 
-  async list(
-    resource: ServedResource,
-    options: ListOptions,
-  ): Promise<ListResult & { readonly objects: readonly StoredObject[] }> {
-    const result = await this.listRecords(resource, options);
-    const objects = result.records.map((record) => ({ record, object: this.decode(resource, record) }));
-    return { ...result, objects };
-  }
-
-  /** Returns all objects of a resource, or those in one namespace, in key order. */
-  async all(resource: ServedResource, namespace?: string): Promise<ApiObject[]> {
+  /**
+   * Returns all objects of a resource, or those in one namespace, in key order. They are decoded one at a time, because
+   * together they may not fit the memory.
+   */
+  async all(resource: ServedResource, namespace?: string): Promise<IteratorObject<ApiObject>> {
     const prefix = collectionPrefix(resource.definition, namespace);
     const { records } = await this.listRecords(resource, { prefix });
-    return records.map((record) => this.decode(resource, record));
+    return records.values().map((record) => this.decode(resource, record));
   }
 
   /** Returns the records, converted if the resource has a conversion webhook. */

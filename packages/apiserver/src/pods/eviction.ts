@@ -86,7 +86,9 @@ async function evict(context: ApiContext, request: ApiObject, dryRunRequested: b
 async function budgetOf(context: ApiContext, pod: Pod): Promise<Budget | undefined> {
   const budgets = context.registry.builtIn("policy", "poddisruptionbudgets");
   const all = await context.objects.all(budgets, pod.metadata.namespace);
-  const matching = all.filter((budget) => selects(specOf(budget).at("selector"), pod.metadata.labels ?? {}));
+  const matching = all
+    .filter((budget) => selects(specOf(budget).at("selector"), pod.metadata.labels ?? {}))
+    .toArray();
   if (matching.length > 1 && isRunning(pod)) {
     const names = matching.map(({ metadata }) => metadata.name).join(", ");
     throw internalError(

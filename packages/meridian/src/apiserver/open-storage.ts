@@ -6,12 +6,10 @@ import type { Runtime } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import { readEtcdFiles } from "./etcd-files.ts";
 import type { EtcdFlags } from "./etcd-options.ts";
+import { memoryShares } from "./memory-shares.ts";
 
 /** A storage backend. `ephemeral` is `memory` without the log on disk. */
 export type StorageKind = "lmdb" | "memory" | "ephemeral";
-
-/** Below this memory limit, the history gets an eighth of it. Above, it keeps its default. */
-const fullHistoryMemoryBytes = 2 * 1024 ** 3;
 
 export interface EtcdChoice {
   /** If set, the objects are in etcd instead of the data folder. */
@@ -25,7 +23,7 @@ export async function openStorage(
   wanted: EtcdChoice & { readonly kind: StorageKind; readonly folder: string },
 ): Promise<Storage> {
   const { etcd, folder, kind, signal } = wanted;
-  const retention = retentionUnder(process.constrainedMemory());
+  const { retention } = memoryShares();
   if (etcd !== undefined) {
     const onEmptyPrefix = (prefix: string): void => requireMigration(folder, prefix);
     return openEtcdStorage(runtime, { ...(await readEtcdFiles(etcd)), signal, onEmptyPrefix, retention });
@@ -40,16 +38,6 @@ export async function openStorage(
     case "ephemeral":
       return openMemoryStorage(runtime, { persistent: false, retention });
   }
-}
-
-/**
- * The history is held in memory and loaded at each start, so it must fit a container.
- *
- * @param memoryBytes 0 if there is no limit
- */
-export function retentionUnder(memoryBytes: number): { readonly bytesMax?: number } {
-  const isSmall = memoryBytes > 0 && memoryBytes < fullHistoryMemoryBytes;
-  return isSmall ? { bytesMax: Math.floor(memoryBytes / 8) } : {};
 }
 
 export function hasStore(folder: string, kind: StorageKind): boolean {

@@ -11,6 +11,7 @@ import { FolderLock } from "../data-folder/folder-lock.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import type { ApiserverOptions } from "./apiserver-options.ts";
 import { choosePort, type ChosenPort } from "./choose-port.ts";
+import { memoryShares } from "./memory-shares.ts";
 import { isMigrated, openStorage } from "./open-storage.ts";
 import { administrator, mastersGroup, readTokenFile } from "./token-file.ts";
 
@@ -81,6 +82,7 @@ export async function startApiserver(
       advertise: { address: advertised, port },
       rootCaPem: prepared.caPem,
       disabledControllers: options.disabledControllers,
+      decodeCacheBytesMax: memoryShares().decodeCacheBytesMax,
     }),
   );
   closing.use(

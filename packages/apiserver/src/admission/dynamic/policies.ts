@@ -222,10 +222,10 @@ async function paramsOf(
   const candidates =
     name === undefined
       ? await context.objects.all(resource, namespace)
-      : [(await context.objects.read(resource, { namespace, name }))?.object];
-  const params = candidates
-    .filter((object) => object !== undefined)
-    .filter(({ metadata }) => matchesLabels(selector, metadata.labels));
+      : [await context.objects.read(resource, { namespace, name })]
+          .flatMap((stored) => stored?.object ?? [])
+          .values();
+  const params = candidates.filter(({ metadata }) => matchesLabels(selector, metadata.labels)).toArray();
   if (params.length === 0 && paramRef.parameterNotFoundAction === "Deny")
     throw misconfigured("no params found for policy binding with `Deny` parameterNotFoundAction");
   return params;

@@ -33,7 +33,7 @@ export function clusterRoleAggregation(context: ApiContext): Reconciler {
     allItems: async () => [prefix],
     async reconcile(_, atStart) {
       if (atStart) return "done";
-      const roles = await context.objects.all(resource);
+      const roles = (await context.objects.all(resource)).toArray();
       await Promise.all(roles.map((role) => aggregate(role, roles)));
       return "done";
     },
