@@ -18,6 +18,7 @@ import {
   watchMethod,
   type WatchResponse,
 } from "./messages.ts";
+import { RevisionAssembler } from "./revision-assembler.ts";
 import type { EtcdOptions } from "./options.ts";
 
 /** The timeout for reading etcd's revision, which is how a member that hangs is detected. */
@@ -117,6 +118,7 @@ export class EtcdClient implements Disposable {
     const connection = this.#connect();
     const { path, encode, decode } = watchMethod;
     const stream = connection.grpc.makeBidiStreamRequest(path, encode, decode, requireLeader());
+    const revisions = new RevisionAssembler();
     let open = true;
     const ended = new Promise<never>((_, reject) => {
       const end = (reason: string): void => {
@@ -132,13 +134,15 @@ export class EtcdClient implements Disposable {
       stream.on("data", (response: WatchResponse) => {
         if (response.canceled) return end(response.cancelReason || "the watch fell behind a compaction");
         try {
-          if (open) onResponse(response);
+          const complete = revisions.complete(response);
+          if (open && complete !== undefined) onResponse(complete);
         } catch (error) {
           end(messageOf(error));
         }
       });
     });
-    stream.write({ create: range });
+    // Without fragments, etcd sends up to 1,000 revisions in one response, whatever their size.
+    stream.write({ create: { ...range, fragment: true } });
     return {
       ended,
       requestProgress: () => {

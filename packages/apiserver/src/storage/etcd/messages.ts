@@ -22,12 +22,13 @@ const schema = `
   message StatusRequest {}
   message StatusResponse { string version = 2; }
 
-  message WatchCreate { string key = 1; string rangeEnd = 2; int64 startRevision = 3; }
+  message WatchCreate { string key = 1; string rangeEnd = 2; int64 startRevision = 3; bool fragment = 8; }
   message WatchProgress {}
   message WatchRequest { oneof request { WatchCreate create = 1; WatchProgress progress = 3; } }
   message Event { int32 type = 1; KeyValue kv = 2; }
   message WatchResponse {
-    Header header = 1; bool created = 3; bool canceled = 4; string cancelReason = 6; repeated Event events = 11;
+    Header header = 1; bool created = 3; bool canceled = 4; string cancelReason = 6; bool fragment = 7;
+    repeated Event events = 11;
   }
 `;
 
@@ -80,13 +81,16 @@ export interface TxnResponse extends Response {
 }
 
 export type WatchRequest =
-  { readonly create: KeyRange & { readonly startRevision: number } } | { readonly progress: object };
+  | { readonly create: KeyRange & { readonly startRevision: number; readonly fragment: boolean } }
+  | { readonly progress: object };
 
 /** A response that has no events and is neither `created` nor `canceled` is a progress notification. */
 export interface WatchResponse extends Response {
   readonly created: boolean;
   readonly canceled: boolean;
   readonly cancelReason: string;
+  /** The next response continues this one, possibly within a revision. */
+  readonly fragment: boolean;
   readonly events: readonly { readonly type: number; readonly kv: KeyValue }[];
 }
 
