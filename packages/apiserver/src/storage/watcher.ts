@@ -4,6 +4,9 @@ import { type Revision, type StorageEvent, type WatchBatch, StorageError } from 
 /** A watcher that falls further behind is closed. Its client then watches again from its last revision. */
 export const bufferedEventsMax = 4_096;
 
+/** The size of a batch, apart from its last event. A watcher that stops reading keeps its batch in memory. */
+const batchBytesMax = 1024 * 1024;
+
 /** Limits on the events returned and scanned per batch while catching up. */
 const catchUpEventsMax = 512;
 const catchUpScannedMax = 8_192;
@@ -37,6 +40,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
   #state: State;
   #chunks: (readonly StorageEvent[])[] = [];
   #buffered = 0;
+  #bufferedBytes = 0;
   /** The last progress revision reported to the consumer. Never decreases. */
   #progress: Revision;
   #waiting: ((result: Step | Promise<Step>) => void) | undefined;
@@ -122,8 +126,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
   end(): void {
     if (this.#state.at === "ended") return;
     this.#state = { at: "ended" };
-    this.#chunks = [];
-    this.#buffered = 0;
+    this.#clearBuffer();
     this.#signal.removeEventListener("abort", this.#onAbort);
     this.#source.leave(this);
     const waiting = this.#waiting;
@@ -151,6 +154,17 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     }
     this.#chunks.push(events);
     this.#buffered += events.length;
+    for (const event of events) this.#bufferedBytes += bytesOf(event);
+    if (this.#bufferedBytes <= batchBytesMax) return;
+    // The buffer would retain values that the history has dropped, so read them from the history instead.
+    this.#state = { at: "catching up", delivered: (this.#chunks[0]![0]!.revision - 1) as Revision };
+    this.#clearBuffer();
+  }
+
+  #clearBuffer(): void {
+    this.#chunks = [];
+    this.#buffered = 0;
+    this.#bufferedBytes = 0;
   }
 
   #resolve(batch: WatchBatch): void {
@@ -162,8 +176,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
 
   #takeBuffer(): WatchBatch {
     const events = ([] as StorageEvent[]).concat(...this.#chunks);
-    this.#chunks = [];
-    this.#buffered = 0;
+    this.#clearBuffer();
     // The buffer held every undelivered event up to the latest revision and has been drained completely.
     this.#progress = this.#source.history.newest;
     return { events, progress: this.#progress };
@@ -178,9 +191,12 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     const events: StorageEvent[] = [];
     let index = history.countUpTo(delivered);
     const end = Math.min(history.length, index + catchUpScannedMax);
-    while (index < end && events.length < catchUpEventsMax) {
+    let bytes = 0;
+    while (index < end && events.length < catchUpEventsMax && bytes <= batchBytesMax) {
       const event = history.at(index++);
-      if (keyOf(event).startsWith(this.prefix)) events.push(event);
+      if (!keyOf(event).startsWith(this.prefix)) continue;
+      events.push(event);
+      bytes += bytesOf(event);
     }
     const caughtUp = index === history.length;
     this.#progress = caughtUp ? history.newest : history.at(index - 1).revision;
@@ -188,6 +204,10 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     this.#state = caughtUp ? { at: "following" } : { at: "catching up", delivered: this.#progress };
     return Promise.resolve({ done: false, value: { events, progress: this.#progress } });
   }
+}
+
+function bytesOf(event: StorageEvent): number {
+  return (event.type === "put" ? event.record.value.length : 0) + (event.previous?.value.length ?? 0);
 }
 
 export function keyOf(event: StorageEvent): string {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { bufferedEventsMax } from "../watcher.ts";
+import type { WatchBatch } from "../storage.ts";
+import { bufferedEventsMax, keyOf } from "../watcher.ts";
 import type { Revision } from "../storage.ts";
 import { type Follower, follow } from "./watch-follower.ts";
 import { bytes, createMany, written } from "./storage-fixtures.ts";
@@ -149,6 +150,24 @@ export const watches: ContractTests = {
     await resumed.until(store.revision());
     assert.equal(resumed.events.length, bufferedEventsMax + 1);
     await resumed.stop();
+  },
+
+  "a slow watch reads large events from the history, in bounded batches and without a gap": async (
+    fixture,
+  ) => {
+    const store = await fixture.open();
+    const signal = new AbortController().signal;
+    const watch = () =>
+      store.watch({ prefix: "a/", after: store.revision(), signal })[Symbol.asyncIterator]();
+    const [slow, stalled] = [watch(), watch()];
+    await Promise.all([slow.next(), stalled.next()]);
+    const keys = ["a/1", "a/2", "a/3", "a/4"];
+    for (const key of keys) written(await store.create(key, new Uint8Array(600_000)));
+    const nextKeys = async () => ((await slow.next()).value as WatchBatch).events.map(keyOf);
+    assert.deepEqual([await nextKeys(), await nextKeys()], [keys.slice(0, 2), keys.slice(2)]);
+    await store.compact(store.revision());
+    await assert.rejects(stalled.next(), { code: "Compacted" });
+    await slow.return?.();
   },
 
   "a watch catches up on a long history in bounded batches": async (fixture) => {
