@@ -20,6 +20,7 @@ export interface ObjectJson {
 
 const encoder = new TextEncoder();
 const openingBrace = encoder.encode("{");
+const closingBraces = encoder.encode("}}");
 
 export function objectJsonOf({ apiVersion, kind, metadata, ...fields }: ApiObject): ObjectJson {
   const { resourceVersion: _, ...storedMetadata } = metadata;
@@ -40,9 +41,23 @@ export function jsonPieces(
   revision: Revision,
   { omitKind = false }: { readonly omitKind?: boolean } = {},
 ): Uint8Array[] {
-  const version = Buffer.from(`,"resourceVersion":"${resourceVersionOf(revision)}"`, "latin1");
+  const version = versionPiece(revision);
   const rest = bytes.subarray(metadataEnd);
   return omitKind
     ? [openingBrace, bytes.subarray(metadataStart, metadataEnd), version, rest]
     : [bytes.subarray(0, metadataEnd), version, rest];
+}
+
+/** Returns the pieces of the object's PartialObjectMetadata at a revision. */
+export function partialPieces(
+  { bytes, metadataStart, metadataEnd }: ObjectJson,
+  revision: Revision,
+  metaVersion: string,
+): Uint8Array[] {
+  const type = Buffer.from(`{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/${metaVersion}",`);
+  return [type, bytes.subarray(metadataStart, metadataEnd), versionPiece(revision), closingBraces];
+}
+
+function versionPiece(revision: Revision): Uint8Array {
+  return Buffer.from(`,"resourceVersion":"${resourceVersionOf(revision)}"`, "latin1");
 }

@@ -16,36 +16,38 @@ export interface TableOptions {
   readonly withColumns: boolean;
 }
 
-type RowOptions = Pick<TableOptions, "metaVersion" | "includeObject" | "now">;
+/** The table that kubectl prints for `object` (meta.k8s.io Table). */
+export function tableOf(resource: ServedResource, object: ApiObject, options: TableOptions): unknown {
+  const row = { cells: cellsOf(resource, object, options.now), object: rowObject(object, options) };
+  return { ...emptyTable(resource, options), rows: [row] };
+}
 
-/** The table that kubectl prints for `objects` (meta.k8s.io Table). */
-export function tableOf(
+/** A table without rows. Their array is its last field. */
+export function emptyTable(
   resource: ServedResource,
-  objects: readonly ApiObject[],
-  options: TableOptions,
-): unknown {
+  options: Omit<TableOptions, "includeObject" | "now">,
+): object {
   const columns = tableColumns(resource);
   return {
     kind: "Table",
     apiVersion: `meta.k8s.io/${options.metaVersion}`,
     metadata: options.metadata,
     columnDefinitions: options.withColumns ? columns.map(columnDefinition) : null,
-    rows: objects.map((object) => rowOf(resource, object, options)),
+    rows: [],
   };
 }
 
 /** Each column of a CRD can search and repeat the whole object, so further cells are empty. */
 const rowLimits = { columns: 100, characters: 1024 * 1024 };
 
-export function rowOf(resource: ServedResource, object: ApiObject, options: RowOptions): unknown {
+export function cellsOf(resource: ServedResource, object: ApiObject, now: number): readonly unknown[] {
   let characters = 0;
-  const cells = tableColumns(resource).map((column, index) => {
+  return tableColumns(resource).map((column, index) => {
     if (index >= rowLimits.columns || characters > rowLimits.characters) return null;
-    const cell = cellOf(column, object, options.now);
+    const cell = cellOf(column, object, now);
     if (typeof cell === "string") characters += cell.length;
     return cell;
   });
-  return { cells, object: rowObject(object, options) };
 }
 
 /**
@@ -89,7 +91,7 @@ function cellOf(column: PrinterColumn, object: ApiObject, now: number): unknown 
   return tableCell({ type: column.type, jsonPath: column.cell }, asJson(object), now);
 }
 
-function rowObject(object: ApiObject, options: RowOptions): unknown {
+function rowObject(object: ApiObject, options: TableOptions): unknown {
   switch (options.includeObject) {
     case "None":
       return null;

@@ -53,7 +53,7 @@ function representObject(context: ApiContext, request: ApiRequest, object: ApiOb
       return partialObject(object, metaVersion);
     case "table": {
       const { resourceVersion } = object.metadata;
-      return tableOf(request.resource, [object], {
+      return tableOf(request.resource, object, {
         metaVersion,
         includeObject: includeObjectOf(request.query),
         now: context.runtime.clock.now(),

@@ -3,15 +3,13 @@ import type { ApiContext } from "../context/api-context.ts";
 import type { ApiRequest } from "../http/api-request.ts";
 import { chunksOf, joined } from "../http/pieces.ts";
 import { encodeJson } from "../json/json-text.ts";
-import { jsonPieces } from "../objects/object-json.ts";
-import { withRevision } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
 import { recordFilter, type Selection } from "../objects/selection.ts";
 import { type ApiObject, servedApiVersion } from "../resource/definition.ts";
 import { partialObject } from "../resource/partial-object.ts";
-import { type IncludeObject, tableOf } from "../resource/table.ts";
+import { emptyTable } from "../resource/table.ts";
 import type { Revision, StorageEvent, StoredRecord } from "../storage/storage.ts";
-import { includeObjectOf } from "./respond-object.ts";
+import { type RecordPieces, recordPieces } from "./record-pieces.ts";
 
 const lineStart = (type: string): Uint8Array => Buffer.from(`{"type":"${type}","object":`);
 const lineStarts = {
@@ -22,6 +20,7 @@ const lineStarts = {
   ERROR: lineStart("ERROR"),
 };
 const lineEnd = Buffer.from("}\n");
+const tableEnd = Buffer.from("]}");
 
 /** One TLS record. Each busy watch holds about a chunk in the socket's buffers, and there can be thousands. */
 const chunkBytes = 16 * 1024;
@@ -35,7 +34,7 @@ export class WatchEncoder {
   readonly #context: ApiContext;
   readonly #request: ApiRequest;
   readonly #matches: (record: StoredRecord) => boolean;
-  readonly #includeObject: IncludeObject;
+  readonly #piecesOf: RecordPieces;
   /** Equal for watches that send the same bytes for the same events. */
   readonly #key: string;
   #columnsSent = false;
@@ -45,7 +44,7 @@ export class WatchEncoder {
     this.#context = context;
     this.#request = request;
     this.#matches = recordFilter(context.objects, request.resource, selection);
-    this.#includeObject = includeObjectOf(request.query);
+    this.#piecesOf = recordPieces(context, request);
     const { form, path, query } = request;
     this.#key = JSON.stringify([path, form, query.get("labelSelector"), query.get("fieldSelector")]);
   }
@@ -80,7 +79,7 @@ export class WatchEncoder {
         ...(options.initialEnd === true && { annotations: { "k8s.io/initial-events-end": "true" } }),
       },
     };
-    return joined(line("BOOKMARK", this.#represent("BOOKMARK", object)));
+    return joined(line("BOOKMARK", this.#represent(object)));
   }
 
   error(status: Status): Uint8Array {
@@ -102,33 +101,29 @@ export class WatchEncoder {
   }
 
   #event(type: EventType, record: StoredRecord, revision: Revision): Uint8Array[] {
-    const { objects } = this.#context;
-    const { form, resource } = this.#request;
-    if (form.representation === "object")
-      return [lineStarts[type], ...jsonPieces(objects.json(resource, record), revision), lineEnd];
-    return line(type, this.#represent(type, withRevision(objects.decode(resource, record), revision)));
+    const pieces = this.#piecesOf(record, revision);
+    if (this.#request.form.representation !== "table") return [lineStarts[type], ...pieces, lineEnd];
+    const table = encodeJson(this.#emptyTable({ resourceVersion: resourceVersionOf(revision) }));
+    return [lineStarts[type], Buffer.from(table.slice(0, -tableEnd.length)), ...pieces, tableEnd, lineEnd];
   }
 
-  #represent(type: EventType, object: ApiObject): unknown {
-    const { form, resource } = this.#request;
+  #represent(bookmark: ApiObject): unknown {
+    const { form } = this.#request;
     switch (form.representation) {
       case "object":
-        return object;
+        return bookmark;
       case "partial":
-        return partialObject(object, form.metaVersion);
-      case "table": {
-        const withColumns = !this.#columnsSent;
-        this.#columnsSent = true;
-        const { resourceVersion = "" } = object.metadata;
-        return tableOf(resource, type === "BOOKMARK" ? [] : [object], {
-          metaVersion: form.metaVersion,
-          includeObject: this.#includeObject,
-          now: this.#context.runtime.clock.now(),
-          metadata: { ...(type === "BOOKMARK" ? object.metadata : { resourceVersion }) },
-          withColumns,
-        });
-      }
+        return partialObject(bookmark, form.metaVersion);
+      case "table":
+        return this.#emptyTable({ ...bookmark.metadata });
     }
+  }
+
+  #emptyTable(metadata: Readonly<Record<string, unknown>>): unknown {
+    const { form, resource } = this.#request;
+    const withColumns = !this.#columnsSent;
+    this.#columnsSent = true;
+    return emptyTable(resource, { metaVersion: form.metaVersion, metadata, withColumns });
   }
 }
 
