@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { HttpClientRequest } from "@meridian/runtime";
-import { definitionsPath, TestApi } from "../testdata/test-api.ts";
+import { definitionsPath, namesOf, TestApi } from "../testdata/test-api.ts";
 
 const pathOf = (plural: string, version: string): string => `/apis/example.com/${version}/${plural}`;
 
@@ -83,3 +83,28 @@ for (const [name, suffix, limit, otherSuffix] of [
     await api.advance(10);
     assert.equal(held.length, limit);
   });
+
+test("a large list is converted in batches, and keeps its order", async (t) => {
+  await using api = await TestApi.start();
+  const batches: number[] = [];
+  async function* respond({ body }: HttpClientRequest): AsyncGenerator<Uint8Array> {
+    const { objects } = JSON.parse(new TextDecoder().decode(body)).request as { objects: object[] };
+    batches.push(objects.length);
+    const convertedObjects = objects.map((object) => Object.assign(object, { apiVersion: "example.com/v2" }));
+    yield Buffer.from(JSON.stringify({ response: { result: { status: "Success" }, convertedObjects } }));
+  }
+  t.mock.method(api.runtime.network, "httpClient", () => ({
+    request: async (request: HttpClientRequest) => ({ status: 200, headers: {}, body: respond(request) }),
+    [Symbol.asyncDispose]: async () => {},
+  }));
+  await givenKind(api, "widgets", "Widget");
+  const huge = {
+    apiVersion: "example.com/v1",
+    kind: "Widget",
+    metadata: { name: "huge" },
+    data: "x".repeat(600_000),
+  };
+  await api.given(pathOf("widgets", "v1"), huge);
+  assert.deepEqual(namesOf((await api.get(pathOf("widgets", "v2"))).body), ["huge", "large", "small"]);
+  assert.deepEqual(batches, [1, 2]);
+});

@@ -25,7 +25,8 @@ interface ConversionWebhook {
 }
 
 const timeoutSeconds = 30;
-const responseBytesMax = 256 * 1024 * 1024;
+/** A call has one object of up to 4 MiB, or a batch of small ones. */
+const responseBytesMax = 16 * 1024 * 1024;
 /** Per CRD, so that a hanging webhook delays no other. Small calls have their own limit and do not wait for lists. */
 const callsMax = { small: 64, large: 2 };
 const smallBytesMax = 256 * 1024;

@@ -12,8 +12,28 @@ import type { StorageEvent, StoredRecord } from "../storage/storage.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 import { prunedAndDefaulted } from "./schema-defaults.ts";
 
-/** Returns the records with their values in the resource's version. Calls the webhook at most once. @throws StatusError 429, 500. */
+/** The stored size of the objects in one call, unless one object is larger. A call holds several copies of them. */
+const batchBytesMax = 512 * 1024;
+
+/** Returns the records with their values in the resource's version. @throws StatusError 429, 500. */
 export async function convertRecords(
+  resource: ServedResource,
+  records: readonly StoredRecord[],
+): Promise<readonly StoredRecord[]> {
+  const batches: StoredRecord[][] = [];
+  let bytes = Infinity;
+  for (const record of records) {
+    if (bytes + record.value.length > batchBytesMax) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches.at(-1)!.push(record);
+    bytes += record.value.length;
+  }
+  return (await Array.fromAsync(batches, (batch) => convertBatch(resource, batch))).flat();
+}
+
+async function convertBatch(
   resource: ServedResource,
   records: readonly StoredRecord[],
 ): Promise<readonly StoredRecord[]> {

@@ -4,14 +4,18 @@ import { memoryShares } from "./memory-shares.ts";
 
 const mebibyte = 2 ** 20;
 
-test("the history and the decode cache follow a small memory limit", () => {
+test("the history, the decode cache and open requests follow a small memory limit", () => {
   assert.deepEqual(
     [256, 1_024, 4_096, 0].map((limit) => memoryShares(limit * mebibyte)),
     [
-      { retention: { bytesMax: 32 * mebibyte }, decodeCacheBytesMax: 32 * mebibyte },
-      { retention: { bytesMax: 128 * mebibyte } },
-      { retention: {} },
-      { retention: {} },
+      {
+        retention: { bytesMax: 32 * mebibyte },
+        http: { bufferedBytesMax: 32 * mebibyte },
+        decodeCacheBytesMax: 32 * mebibyte,
+      },
+      { retention: { bytesMax: 128 * mebibyte }, http: { bufferedBytesMax: 128 * mebibyte } },
+      { retention: {}, http: {} },
+      { retention: {}, http: {} },
     ],
   );
 });

@@ -92,6 +92,7 @@ export async function startApiserver(
       tls: prepared.server,
       handler: apiServer.handler,
       bodyBytesMax: requestBodyBytesMax,
+      ...memoryShares().http,
     }),
   );
   await apiServer.ready;

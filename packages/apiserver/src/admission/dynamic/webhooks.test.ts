@@ -2,6 +2,27 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { configMap, configMapsPath, TestApi, type TestResponse } from "../../testdata/test-api.ts";
 
+async function givenWebhooks(
+  t: TestContext,
+  api: TestApi,
+  { plural, count, respond }: { plural: string; count: number; respond: () => AsyncGenerator<Uint8Array> },
+): Promise<void> {
+  t.mock.method(api.runtime.network, "httpClient", () => ({
+    request: async () => ({ status: 200, headers: {}, body: respond() }),
+    [Symbol.asyncDispose]: async () => {},
+  }));
+  await api.given(`/apis/admissionregistration.k8s.io/v1/${plural}`, {
+    metadata: { name: "a" },
+    webhooks: Array.from({ length: count }, (_, index) => ({
+      name: `w${index}.example.com`,
+      clientConfig: { url: "https://webhook.test" },
+      sideEffects: "None",
+      admissionReviewVersions: ["v1beta1"],
+      rules: [{ operations: ["CREATE"], apiGroups: [""], apiVersions: ["v1"], resources: ["configmaps"] }],
+    })),
+  });
+}
+
 /** Creates a ConfigMap, to which each of the webhooks adds a value of the given size. */
 async function createWith(t: TestContext, sizesMiB: readonly number[]): Promise<TestResponse> {
   await using api = await TestApi.start();
@@ -11,20 +32,7 @@ async function createWith(t: TestContext, sizesMiB: readonly number[]): Promise<
     const patch = Buffer.from(JSON.stringify([operation])).toString("base64");
     yield Buffer.from(JSON.stringify({ response: { allowed: true, patch } }));
   }
-  t.mock.method(api.runtime.network, "httpClient", () => ({
-    request: async () => ({ status: 200, headers: {}, body: respond() }),
-    [Symbol.asyncDispose]: async () => {},
-  }));
-  await api.given("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations", {
-    metadata: { name: "a" },
-    webhooks: sizesMiB.map((_, index) => ({
-      name: `w${index}.example.com`,
-      clientConfig: { url: "https://webhook.test" },
-      sideEffects: "None",
-      admissionReviewVersions: ["v1beta1"],
-      rules: [{ operations: ["CREATE"], apiGroups: [""], apiVersions: ["v1"], resources: ["configmaps"] }],
-    })),
-  });
+  await givenWebhooks(t, api, { plural: "mutatingwebhookconfigurations", count: sizesMiB.length, respond });
   return await api.post(configMapsPath, { ...configMap("a"), data: { a: "" } });
 }
 
@@ -38,3 +46,23 @@ test("the first webhook that makes an object too large to store ends the write",
   const { body } = await createWith(t, [2.5, 2.5, 2.5]);
   assert.match(body["message"]!, /"w1.example.com".* limit is 4194304 bytes/);
 });
+
+for (const [size, expected] of [
+  [1, 20],
+  [1_000_000, 8],
+] as const)
+  test(`an object of ${size} bytes goes to ${expected} of 20 validating webhooks at a time`, async (t) => {
+    await using api = await TestApi.start();
+    const calls = { total: 0, open: 0, openMax: 0 };
+    async function* respond(): AsyncGenerator<Uint8Array> {
+      calls.total++;
+      calls.openMax = Math.max(calls.openMax, ++calls.open);
+      await api.runtime.clock.sleep(10);
+      calls.open--;
+      yield Buffer.from(JSON.stringify({ response: { allowed: true } }));
+    }
+    await givenWebhooks(t, api, { plural: "validatingwebhookconfigurations", count: 20, respond });
+    const created = api.post(configMapsPath, { ...configMap("a"), data: { a: "x".repeat(size) } });
+    await api.advance(100);
+    assert.deepEqual([(await created).status, calls], [201, { total: 20, open: 0, openMax: expected }]);
+  });

@@ -8,9 +8,9 @@ import {
   type JsonObject,
   StatusError,
 } from "@meridian/kube";
-import { messageOf } from "@meridian/runtime";
+import { forEachParallel, messageOf } from "@meridian/runtime";
 import { bodyBytesMax } from "../../http/body.ts";
-import { decodeJson } from "../../json/json-text.ts";
+import { decodeJson, encodeJson } from "../../json/json-text.ts";
 import { type ApiObject, groupResourceOf } from "../../resource/definition.ts";
 import { responseOf, reviewVersionOf, type WebhookClient } from "../webhook-client.ts";
 import type { Webhook } from "./configuration.ts";
@@ -19,6 +19,9 @@ import type { Review, Reviewer } from "./review.ts";
 
 /** Leaves room for a Base64 patch that replaces an object of the maximum size. */
 const responseBytesMax = 8 * 1024 * 1024;
+/** The size of the objects in the concurrent calls for one write, and how many calls are always allowed. */
+const callsBytesMax = 8 * 1024 * 1024;
+const callsMin = 4;
 
 /** Calls admission webhooks for one attempt to write. */
 export class WebhookDispatcher {
@@ -50,13 +53,23 @@ export class WebhookDispatcher {
 
   /** Calls the webhooks concurrently. If several reject the write, reports the first in the list. */
   async validate(webhooks: readonly Webhook[], object: ApiObject): Promise<void> {
-    const results = await Promise.allSettled(
-      webhooks.map(async (webhook) => {
+    const rejections = new Map<Webhook, unknown>();
+    await forEachParallel(webhooks, this.#callsMax(webhooks, object), async (webhook) => {
+      try {
         const review = await this.#reviewFor(webhook, object);
         if (review !== undefined) await this.#call(webhook, review, noPatchOf);
-      }),
-    );
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+      } catch (error) {
+        rejections.set(webhook, error);
+      }
+    });
+    for (const webhook of webhooks) if (rejections.has(webhook)) throw rejections.get(webhook);
+  }
+
+  /** Each call holds its own copies of the object, so a large one goes to fewer webhooks at a time. */
+  #callsMax({ length }: readonly Webhook[], object: ApiObject): number {
+    if (length <= callsMin) return length;
+    const bytes = encodeJson([object, this.#reviewer.request.oldObject]).length;
+    return Math.min(length, Math.max(callsMin, Math.floor(callsBytesMax / bytes)));
   }
 
   async #reviewFor(webhook: Webhook, object: ApiObject): Promise<Review | undefined> {
