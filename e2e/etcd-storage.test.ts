@@ -155,6 +155,19 @@ describe("storage in etcd", { skip: (await peerAbsence("etcd")) ?? false }, () =
     assert.deepEqual(await follow(late, { prefix: "a/", after: start }).take(30), expected);
   });
 
+  test("a store opens with a history that etcd sends in fragments", async () => {
+    const prefix = newPrefix();
+    await using writer = await open(prefix);
+    const start = writer.revision();
+    for (let index = 0; index < 12; index++)
+      written(await writer.create(`a/${index}`, new Uint8Array(700_000)));
+    await using reader = await open(prefix);
+    const watch = follow(reader, { prefix: "a/", after: start });
+    await watch.until(writer.revision());
+    await watch.stop();
+    assert.equal(watch.events.length, 12);
+  });
+
   test("two API servers start at once on an empty prefix, and then stop writing", async () => {
     const prefix = newPrefix();
     const stores = await Promise.all([open(prefix), open(prefix)]);
