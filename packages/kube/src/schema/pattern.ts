@@ -1,11 +1,13 @@
 import { RE2JS } from "re2js";
+import { patternCharactersMax, patternSize } from "./pattern-size.ts";
+import { SizedCache } from "./sized-cache.ts";
 
 /** A compiled RE2 regular expression. Matching takes linear time in the length of the input. */
 export interface Pattern {
   /** True if the expression matches anywhere in the text. */
   matches(text: string): boolean;
-  /** Returns up to `max` matching substrings. */
-  findAll(text: string, max: number): string[];
+  /** Returns up to `max` matching substrings. `onSearch` is called with the start position of each search. */
+  findAll(text: string, max: number, onSearch?: (position: number) => void): string[];
 }
 
 /** Thrown if a regular expression does not compile. */
@@ -13,7 +15,15 @@ export class PatternError extends Error {
   override readonly name = "PatternError";
 }
 
-const patternCharactersMax: number = 10_000;
+/** The limit on the total `patternSize` of one CRD. */
+export const patternsSizeMax: number = 100_000;
+
+/** A `Pattern` does not hold its program, so memory does not grow with the number of schemas. */
+const programs = new SizedCache<string, RE2JS>(2 * patternsSizeMax);
+
+/** A program caches up to 8 MiB of DFA states, at worst one per character. All are dropped at this estimated size. */
+const stateBytesMax = 16 * 1024 * 1024;
+let stateBytes = 0;
 
 /**
  * Compiles a regular expression in RE2 syntax.
@@ -24,13 +34,27 @@ export function compilePattern(pattern: string): Pattern {
   if (pattern.length > patternCharactersMax) {
     throw new PatternError(`the expression is longer than ${patternCharactersMax} characters`);
   }
-  const regex = compileRe2(pattern);
+  const size = patternSize(pattern);
+  const programFor = (text: string): RE2JS => {
+    if (stateBytes > stateBytesMax) {
+      for (const program of programs.values()) program.reset();
+      stateBytes = 0;
+    }
+    stateBytes += (text.length + 1) * (200 + 8 * size);
+    return programs.get(pattern, size, () => compileRe2(pattern));
+  };
+  // Reports syntax errors now rather than at the first match.
+  programFor("");
   return {
-    matches: (text) => regex.test(text),
-    findAll: (text, max) => {
-      const matcher = regex.matcher(text);
+    matches: (text) => programFor(text).test(text),
+    findAll: (text, max, onSearch) => {
+      const matcher = programFor(text).matcher(text);
       const found: string[] = [];
-      while (found.length < max && matcher.find()) found.push(matcher.group() ?? "");
+      while (found.length < max) {
+        onSearch?.(found.length === 0 ? 0 : matcher.end());
+        if (!matcher.find()) break;
+        found.push(matcher.group() ?? "");
+      }
       return found;
     },
   };

@@ -19,8 +19,8 @@ import { validateNumber } from "./validate-number.ts";
 import type { ValidationBudget } from "./validation-budget.ts";
 import { matchesFormat, isBase64 } from "./value-formats.ts";
 
-/** A match can take as long as one scan of the text for every so many characters of the pattern. */
-const patternLengthPerScan = 16;
+/** A match can take as long as one scan of the text for every so many instructions of the pattern. */
+const instructionsPerScan = 2;
 
 /** The field path of a value and, on update, its old value. */
 export interface ValueContext {
@@ -55,7 +55,7 @@ function validateKeywords(value: Json, node: SchemaNode, context: BudgetedContex
   const { path, budget } = context;
   const causes = validateEnum(value, node, context);
   if (typeof value === "string") {
-    budget.spend(0, value.length * (1 + (node.schema.pattern?.length ?? 0) / patternLengthPerScan));
+    budget.spend(0, value.length * (1 + node.patternInstructions / instructionsPerScan));
     return [...budget.spendOn(validateString(value, node, path)), ...causes];
   }
   if (typeof value === "number" || typeof (value as unknown) === "bigint") {

@@ -52,3 +52,9 @@ test("defaults are applied only if they add at most the given length", () => {
   assert.deepEqual(schema.applyDefaultsWithin!([{}, { a: 2 }, {}], 10), [{ a: 1 }, { a: 2 }, { a: 1 }]);
   assert.equal(schema.applyDefaultsWithin!([{}, {}, {}], 10), undefined);
 });
+
+test("a match costs by the compiled size of the pattern", () => {
+  const schema = compile({ type: "string", pattern: "[a-z]{1000}" });
+  assert.deepEqual(schema.validate("a".repeat(1_000)), []);
+  assert.match(schema.validate("a".repeat(200_000))[0]!.message!, /validation takes over/);
+});

@@ -1,3 +1,4 @@
+import { patternInstructions, patternSize } from "../../pattern-size.ts";
 import { type Pattern, compilePattern } from "../../pattern.ts";
 import { charge, prepareOnce } from "../cost-meter.ts";
 import type { CelLibrary } from "./library.ts";
@@ -44,27 +45,33 @@ function replace(...[text, from, to, max = -1n]: readonly [string, string, strin
   return [parts.slice(0, times + 1).join(to), ...parts.slice(times + 1)].join(from);
 }
 
-function matches(text: string, pattern: string): boolean {
-  return patternFor(text, pattern).matches(text);
+function matches(text: string, source: string): boolean {
+  const { pattern, instructions } = prepared(source);
+  chargeSearch(text.length, instructions);
+  return pattern.matches(text);
 }
 
 const matchesMax = 10_000;
 
-function findAll(text: string, pattern: string, max: bigint = -1n): string[] {
-  return patternFor(text, pattern).findAll(text, max < 0n ? matchesMax : Math.min(Number(max), matchesMax));
+function findAll(text: string, source: string, max: bigint = -1n): string[] {
+  const { pattern, instructions } = prepared(source);
+  // Each search can read the rest of the text before it settles on a short match, as `a*b|a` does.
+  return pattern.findAll(text, max < 0n ? matchesMax : Math.min(Number(max), matchesMax), (position) =>
+    chargeSearch(text.length - position, instructions),
+  );
 }
 
-/** Recently compiled patterns, which are usually literals in a rule. The cache does not affect cost. */
-const compiled = new Map<string, Pattern>();
-const compiledMax = 128;
+const compileCostPerInstruction = 10;
 
-/** Returns the compiled pattern and charges for the match. RE2's cost is the product of both lengths. */
-function patternFor(text: string, pattern: string): Pattern {
-  charge(Math.ceil((text.length + 1) / 10) * Math.ceil(pattern.length / 4));
-  return prepareOnce(pattern, pattern.length * 20, () => {
-    const result = compiled.get(pattern) ?? compilePattern(pattern);
-    if (compiled.size >= compiledMax) compiled.clear();
-    compiled.set(pattern, result);
-    return result;
+/** Compiles a pattern, and charges for that once per budget. */
+function prepared(source: string): { readonly pattern: Pattern; readonly instructions: number } {
+  return prepareOnce(`pattern ${source}`, source.length, () => {
+    charge(patternSize(source) * compileCostPerInstruction);
+    return { pattern: compilePattern(source), instructions: patternInstructions(source) };
   });
+}
+
+/** kube-apiserver's formula, with the instructions of the pattern in place of its length. */
+function chargeSearch(characters: number, instructions: number): void {
+  charge(Math.ceil((characters + 1) / 10) * Math.ceil(instructions / 4));
 }
