@@ -43,11 +43,11 @@ function* expressionCosts(
   for (const { rule, index, predicate, message } of rules) {
     const at = `${path}.x-kubernetes-validations[${index}]`;
     const variables = rule.optionalOldSelf === true ? { self: node } : { self: node, oldSelf: node };
-    const cost = estimateCost(predicate.ast, variables) * (occurrences ?? maxOccurrences(node));
+    const cost = estimateCost(predicate.parse(), variables) * (occurrences ?? maxOccurrences(node));
     yield { path: `${at}.rule`, field: "rule", cost };
     if (message === undefined) continue;
     const field = "messageExpression";
-    yield { path: `${at}.${field}`, field, cost: estimateCost(message.ast, variables) };
+    yield { path: `${at}.${field}`, field, cost: estimateCost(message.parse(), variables) };
   }
   const times = (count: number | undefined): number | undefined =>
     occurrences === undefined || count === undefined ? undefined : occurrences * Number(count);

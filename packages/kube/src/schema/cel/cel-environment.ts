@@ -7,6 +7,7 @@ import { quantityLibrary } from "./libraries/quantities.ts";
 import { semverLibrary } from "./libraries/semver.ts";
 import { standardLibrary } from "./libraries/standard.ts";
 import { stringLibrary } from "./libraries/strings.ts";
+import { timeZoneLibrary } from "./libraries/time-zones.ts";
 import { urlLibrary } from "./libraries/urls.ts";
 import { registerMacros } from "./macros.ts";
 
@@ -28,6 +29,7 @@ function baseEnvironment(): Environment {
     standardLibrary,
     stringLibrary,
     listLibrary,
+    timeZoneLibrary,
     urlLibrary,
     addressLibrary,
     quantityLibrary,

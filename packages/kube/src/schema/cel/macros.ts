@@ -24,6 +24,9 @@ interface Macro {
 const comparable = (a: Type | undefined, b: Type): boolean =>
   a === undefined || a.name === "null" || b.name === "null" || a.matches(b) || b.matches(a);
 
+/** CEL allows no such keys. With them, each `{x: x}` would double the size of a type, which is also built at run time. */
+const keyProblem = "a map key must not be a list, a map or an optional; use a string, an int or a bool";
+
 /** The functions that rewritten expressions call; see `rewriteExpression`. */
 const macros: Readonly<Record<string, Macro>> = {
   __read: {
@@ -35,6 +38,11 @@ const macros: Readonly<Record<string, Macro>> = {
     arity: 1,
     type: ({ name }) => name,
     evaluate: (value: unknown) => charged(value, textCost(value)),
+  },
+  __needle: {
+    arity: 2,
+    type: (_, { name }) => name,
+    evaluate: (text: unknown, needle: unknown) => charged(needle, searchCost(text, needle)),
   },
   __walk: {
     arity: 2,
@@ -52,7 +60,10 @@ const macros: Readonly<Record<string, Macro>> = {
   },
   __merge: {
     arity: 1,
-    type: ({ valueType }) => (valueType?.kind === "map" ? valueType.name : "map"),
+    type: ({ valueType }) => {
+      if (valueType?.keyType?.valueType !== undefined) throw new Error(keyProblem);
+      return valueType?.kind === "map" ? valueType.name : "map";
+    },
     evaluate: mergeMaps,
   },
   __has: { arity: 2, type: () => "bool", evaluate: hasField },
@@ -101,6 +112,12 @@ function charged(value: unknown, cost: number): unknown {
   return value;
 }
 
+/** A substring search compares at worst the whole needle at each position, about 1,000 characters per step. */
+function searchCost(text: unknown, needle: unknown): number {
+  if (typeof text !== "string" || typeof needle !== "string") return 0;
+  return Math.floor((Math.max(text.length - needle.length, 0) * needle.length) / 1_000);
+}
+
 function lengthOf(range: unknown): number {
   if (Array.isArray(range)) return range.length;
   if (range instanceof Map) return range.size;
@@ -112,6 +129,7 @@ function mergeMaps(maps: readonly ReadonlyMap<unknown, unknown>[]): Map<unknown,
   for (const map of maps) {
     charge(map.size);
     for (const [key, value] of map) {
+      if (Array.isArray(key) || key instanceof Map || key instanceof Optional) throw new Error(keyProblem);
       if (merged.has(key)) throw new Error(`insert failed: key ${String(key)} already exists`);
       merged.set(key, value);
     }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Json } from "../../json.ts";
 import type { PolicyAccessCheck } from "./libraries/authorizer.ts";
 import { type PolicyExpression, PolicyScope, compilePolicyExpression } from "./policy-expression.ts";
 
@@ -79,4 +80,79 @@ test("evaluations share the cost budget", () => {
   const expression = compiled("size(lists.range(600))");
   assert.deepEqual([scope.evaluate(expression), scope.exhausted], [{ value: 600 }, false]);
   assert.deepEqual(["error" in scope.evaluate(expression), scope.exhausted], [true, true]);
+});
+
+function evaluate(text: string, object: Json = null): Json {
+  const result = new PolicyScope({ values: { object } }).evaluate(compiled(text));
+  return "error" in result ? result.error : result.value;
+}
+const tooCostly = "operation cancelled: actual cost limit exceeded";
+
+function problemOf(text: string): string {
+  const result = compilePolicyExpression(text, { variables });
+  return "problem" in result ? result.problem : "";
+}
+
+test("a regular expression costs by its compiled size, to compile and to match", () => {
+  const patterns = Array.from({ length: 20 }, (_, index) => `${index}${"[a-z]{1000}".repeat(9)}`);
+  assert.equal(evaluate("object.all(p, !'b'.matches(p))", patterns.slice(0, 2)), true);
+  assert.equal(evaluate("object.all(p, !'b'.matches(p))", patterns), tooCostly);
+  assert.equal(evaluate("object.matches('[a-z]{1000}0')", "a".repeat(1_000)), false);
+  assert.equal(evaluate("object.matches('[a-z]{1000}0')", "a".repeat(50_000)), tooCostly);
+});
+
+test("findAll pays for each search", () => {
+  assert.equal(evaluate("object.findAll('a*b|a').size()", "a".repeat(500)), 500);
+  assert.equal(evaluate("object.findAll('a*b|a').size()", "a".repeat(20_000)), tooCostly);
+});
+
+for (const [call, result] of [
+  ["contains(object.needle)", true],
+  ["indexOf(object.needle)", 1],
+  ["lastIndexOf(object.needle, 2)", 1],
+  ["replace(object.needle, object.text.split(object.needle)[0])", "aaa-"],
+  ["split(object.needle)", ["a", "a-"]],
+] as const) {
+  test(`${call} costs the product of both lengths`, () => {
+    const text = `object.text.${call}`;
+    assert.deepEqual(evaluate(text, { text: "a-ba-", needle: "-b" }), result);
+    assert.equal(evaluate(text, { text: "a".repeat(500_000), needle: "b".repeat(10_000) }), tooCostly);
+  });
+}
+
+test("a type cannot double through map keys, even if dyn hides them from the checker", () => {
+  const problem = /a map key must not be a list, a map or an optional/;
+  for (const step of [
+    "{x: x}",
+    "{[x]: x}",
+    "{?optional.of(x): optional.of(x)}",
+    "{x: 1}.transformMap(k, v, k)",
+  ]) {
+    assert.match(problemOf(`[1]${`.map(x, ${step})`.repeat(22)}`), problem, step);
+  }
+  assert.match(evaluate(`[1]${".map(x, dyn({x: x}))".repeat(22)}.size()`) as string, problem);
+});
+
+test("variables cannot add up to a deeply nested type", () => {
+  const wrapped = `${"[".repeat(40)}x${"]".repeat(40)}`;
+  assert.equal(problemOf(`[1].map(x, ${wrapped})`), "");
+  assert.match(problemOf(`[1]${`.map(x, ${wrapped})`.repeat(3)}`), /over 100 levels deep/);
+  assert.match(
+    problemOf(`cel.bind(x, 1, ${`cel.bind(x, ${wrapped}, `.repeat(3)}x))))`),
+    /over 100 levels deep/,
+  );
+});
+
+test("timestamp accessors apply a time zone, and pay once for loading it", () => {
+  const fields = "FullYear Month Date DayOfMonth DayOfWeek DayOfYear Hours Minutes Seconds".split(" ");
+  const read = (time: string, zone: string): Json =>
+    evaluate(`[${fields.map((field) => `timestamp('${time}').get${field}(object)`).join()}]`, zone);
+  assert.deepEqual(read("2020-12-31T23:30:05Z", "Europe/Paris"), [2021, 0, 1, 0, 5, 0, 0, 30, 5]);
+  assert.deepEqual(read("2020-07-01T01:00:00Z", "America/St_Johns"), [2020, 5, 30, 29, 2, 181, 22, 30, 0]);
+  assert.deepEqual(read("2020-01-01T00:00:00Z", "UTC"), [2020, 0, 1, 0, 3, 0, 0, 0, 0]);
+  assert.equal(read("2020-01-01T00:00:00Z", "Mars"), 'unknown time zone "Mars"');
+
+  const inAll = "object.all(zone, timestamp(0).getHours(zone) >= 0)";
+  assert.equal(evaluate(inAll, Array(1_000).fill("+01:00")), true);
+  assert.equal(evaluate(inAll, Intl.supportedValuesOf("timeZone")), tooCostly);
 });

@@ -7,6 +7,7 @@ import {
   callOf,
   childrenOf,
   comprehensionOf,
+  literalPattern,
   optionalElement,
 } from "./syntax.ts";
 
@@ -20,6 +21,12 @@ const qualifiedNames: ReadonlyMap<string, string> = new Map([
 ]);
 /** Functions that do not read the items of a list or map argument. */
 const shallow = new Set(["size", "dyn", "type", "first", "last", "or", "orValue", "optional.of"]);
+/** Methods that search a string for their first argument. */
+const searches = new Set(["contains", "indexOf", "lastIndexOf", "replace", "split"]);
+/** Timestamp methods that take a time zone. */
+const zoned = /^get(?:Date|DayOf(?:Month|Week|Year)|FullYear|Month|Hours|Minutes|Seconds)$/;
+
+const isShortLiteral = (node: ASTNode): boolean => node.op === "value" && node.end - node.start < 100;
 
 /**
  * Rewrites an expression so that it reports its cost and uses only the syntax that the library implements. The range of
@@ -93,8 +100,7 @@ export function rewriteExpression(root: ASTNode, strict: boolean): string {
   }
 
   function charging(macro: "__read" | "__text", node: ASTNode): string {
-    const isShortLiteral = node.op === "value" && node.end - node.start < 100;
-    return isShortLiteral ? text(node) : `${macro}(${text(node)})`;
+    return isShortLiteral(node) ? text(node) : `${macro}(${text(node)})`;
   }
 
   function listText(items: readonly ASTNode[]): string {
@@ -115,7 +121,7 @@ export function rewriteExpression(root: ASTNode, strict: boolean): string {
     const { name, isMethod, operands } = call;
     const comprehension = comprehensionOf(call);
     if (comprehension !== undefined) return comprehensionText(comprehension);
-    const [first] = operands;
+    const [first, second] = operands;
     if (name === "has" && !isMethod) {
       if (first?.op !== "." || operands.length > 1) throw new Error("invalid argument to has() macro");
       return strict ? `__has(${text(first)}, "")` : `__has(${text(first.args[0])}, "${first.args[1]}")`;
@@ -123,9 +129,17 @@ export function rewriteExpression(root: ASTNode, strict: boolean): string {
     if (name === "bind" && isMethod) return `cel.bind(${operands.slice(1).map(text).join(", ")})`;
     if (strict) checkLiteralArgument(call);
     const texts = operands.map((operand) => charging(shallow.has(name) ? "__text" : "__read", operand));
-    const receiver = isMethod ? `${texts.shift()}.` : "";
     const isInternal = replaced.has(name) || name.includes(".");
-    return `${receiver}${isInternal ? `__${name.replace(".", "_")}` : identifier(name)}(${texts.join(", ")})`;
+    const callee = isInternal ? `__${name.replace(".", "_")}` : identifier(name);
+    if (!isMethod) return `${callee}(${texts.join(", ")})`;
+    const [receiver, ...args] = texts;
+    if (zoned.test(name) && args.length === 1) return `__inZone(${texts.join(", ")}).${callee}()`;
+    // The charge for reading the receiver covers the search for a short needle.
+    if (searches.has(name) && second !== undefined && !isShortLiteral(second)) {
+      const charged = args.with(0, `__needle(__searched, ${args[0]})`);
+      return `cel.bind(__searched, ${receiver}, __searched.${callee}(${charged.join(", ")}))`;
+    }
+    return `${receiver}.${callee}(${args.join(", ")})`;
   }
 
   function comprehensionText({ name, range, variables, body }: Comprehension): string {
@@ -165,11 +179,12 @@ function identifier(name: string): string {
   return name;
 }
 
-function checkLiteralArgument({ name, operands }: Call): void {
-  const argument = operands[name === "duration" ? 0 : 1];
+function checkLiteralArgument(call: Call): void {
+  const pattern = literalPattern(call);
+  if (pattern !== undefined) compilePattern(pattern);
+  const [argument] = call.operands;
   if (argument?.op !== "value" || typeof argument.args !== "string") return;
-  if (["matches", "find", "findAll"].includes(name)) compilePattern(argument.args);
-  if (name === "duration" && celDuration(argument.args) === undefined) {
+  if (call.name === "duration" && celDuration(argument.args) === undefined) {
     throw new Error("invalid duration argument");
   }
 }

@@ -1,3 +1,4 @@
+import type { Environment } from "@marcbachmann/cel-js";
 import type { SchemaNode } from "../schema-node.ts";
 import type { ValidationRule } from "../structural-schema.ts";
 import { celEnvironment } from "./cel-environment.ts";
@@ -74,10 +75,14 @@ function compileOwnRules(
   const withSelf = celEnvironment();
   const type = declareCelType(withSelf, node, isResource);
   withSelf.registerVariable("self", type.name);
+  // Cloning copies all declared types, so the rules of a node share their environments.
+  const environments = new Map<string, Environment>();
 
   const rules = declared.flatMap((rule, index) => {
     const oldType = rule.optionalOldSelf === true ? `optional<${type.name}>` : type.name;
-    const env = withSelf.clone().registerVariable("oldSelf", oldType);
+    const env = environments.getOrInsertComputed(oldType, () =>
+      withSelf.clone().registerVariable("oldSelf", oldType),
+    );
     const compile = (field: RuleProblem["field"], text: string): Expression | undefined => {
       const result = compileExpression(text, env, { type: field === "rule" ? "bool" : "string", strict });
       if (!("problem" in result)) return result;
@@ -89,7 +94,8 @@ function compileOwnRules(
     const message =
       messageExpression === undefined ? undefined : compile("messageExpression", messageExpression);
     if (predicate === undefined) return [];
-    return [{ rule, index, usesOldSelf: mentions(predicate.ast, "oldSelf"), predicate, message }];
+    const usesOldSelf = rule.rule.includes("oldSelf") && mentions(predicate.parse(), "oldSelf");
+    return [{ rule, index, usesOldSelf, predicate, message }];
   });
   return { type, rules };
 }

@@ -21,6 +21,12 @@ export function callOf(node: Extract<ASTNode, { readonly op: "call" | "rcall" }>
     : { name, isMethod: true, operands: [receiver, ...args] };
 }
 
+/** Returns the regular expression that a call takes as a literal. */
+export function literalPattern({ name, operands: [, pattern] }: Call): string | undefined {
+  const isLiteral = ["matches", "find", "findAll"].includes(name) && pattern?.op === "value";
+  return isLiteral && typeof pattern.args === "string" ? pattern.args : undefined;
+}
+
 /** A macro call that evaluates `body` for each item of `range`. */
 export interface Comprehension {
   readonly name: string;
@@ -104,6 +110,19 @@ export function mentions(node: ASTNode, variable: string): boolean {
     (node.op === "id" && node.args === variable) ||
     childrenOf(node).some((child) => mentions(child, variable))
   );
+}
+
+/** An upper limit on the levels of lists, maps and optionals that an expression wraps around its inputs. */
+export function nestingOf(node: ASTNode): number {
+  const levels = childrenOf(node).map(nestingOf);
+  const deepest = levels.reduce((max, level) => Math.max(max, level), 0);
+  if (node.op === "list" || node.op === "map") return 1 + deepest;
+  if (node.op !== "call" && node.op !== "rcall") return deepest;
+  const call = callOf(node);
+  // The body of a macro can wrap the value of its variable again.
+  if (call.name === "bind" || comprehensionOf(call) !== undefined)
+    return levels.reduce((sum, level) => sum + level, 1);
+  return /^(?:optional\.of|first$|last$)/.test(call.name) ? 1 + deepest : deepest;
 }
 
 export function childrenOf(node: ASTNode): readonly ASTNode[] {
