@@ -30,6 +30,12 @@ const traversal = (size: number): number => Math.ceil(size * 0.1);
 const sum = (parts: readonly Estimate[]): number => parts.reduce((total, { cost }) => total + cost, 0);
 const unknown: Estimate = { cost: 0, size: 0 };
 
+const fields = new WeakMap<SchemaNode, ReadonlyMap<string | undefined, SchemaNode>>();
+
+function fieldsOf({ properties }: SchemaNode): ReadonlyMap<string | undefined, SchemaNode> {
+  return new Map(properties.entries().map(([name, field]) => [fieldIdentifiers(name)[0], field]));
+}
+
 function valueOf(node: SchemaNode | string | undefined, cost: number): Estimate {
   if (typeof node !== "object") return { cost, size: 0 };
   const { type, format } = node.schema;
@@ -56,8 +62,7 @@ function estimate(node: ASTNode, scope: Scope): Estimate {
     const { cost, node: parent } = estimate(node.args[0], scope);
     if (node.op === ".?") return { cost: cost + 1, size: 0 };
     if (parent === undefined) return { cost, size: 0 };
-    const field = [...parent.properties].find(([name]) => fieldIdentifiers(name)[0] === node.args[1]);
-    return valueOf(field?.[1], cost + 1);
+    return valueOf(fields.getOrInsertComputed(parent, fieldsOf).get(node.args[1]), cost + 1);
   }
   if (node.op === "call" || node.op === "rcall") return estimateCall(callOf(node), scope);
   if (node.op === "list") return { cost: 10 + sum(all(node.args)), size: node.args.length, kind: "list" };

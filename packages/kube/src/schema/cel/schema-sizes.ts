@@ -11,10 +11,14 @@ const formatSizes: ReadonlyMap<string | undefined, readonly [number, number]> = 
   ["date-time", [21, 32]],
 ]);
 
+/** Every rule asks for these sizes, and computing one can read a whole subtree or enum. */
+const sizeLimits = new WeakMap<SchemaNode, number>();
+const minJsonSizes = new WeakMap<SchemaNode, number>();
+
 /** The most bytes, items or entries that a string, list or map can have. It is 0 for other values. */
 export function maxSizeOf(node: SchemaNode): number {
   // A limit may be negative, or a `bigint`.
-  return Math.max(0, Number(sizeLimitOf(node)));
+  return Math.max(0, Number(sizeLimits.getOrInsertComputed(node, sizeLimitOf)));
 }
 
 function sizeLimitOf(node: SchemaNode): number {
@@ -38,7 +42,7 @@ function sizeLimitOf(node: SchemaNode): number {
 
 /** How many values of a schema fit in one request. */
 export function maxOccurrences(node: SchemaNode): number {
-  return Math.floor(requestBytesMax / (minJsonSize(node) + 1));
+  return Math.floor(requestBytesMax / (minJsonSizes.getOrInsertComputed(node, minJsonSize) + 1));
 }
 
 function minJsonSize(node: SchemaNode): number {
