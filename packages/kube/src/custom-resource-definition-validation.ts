@@ -12,6 +12,7 @@ import type {
 import { validateDns1035Label, validateDns1123Subdomain } from "./names.ts";
 import { validateCustomResourceNames } from "./custom-resource-names-validation.ts";
 import { validateSelectableFields } from "./selectable-fields-validation.ts";
+import { validateSchemaTotals } from "./schema/schema-totals.ts";
 import { validateStructuralSchema } from "./schema/validate-structural-schema.ts";
 import type { StatusCause } from "./status.ts";
 
@@ -65,9 +66,8 @@ export function validateCustomResourceDefinition(
     ...validateGroup(spec.group),
     ...validateScope(spec.scope),
     ...validateVersionList(spec.versions ?? []),
-    ...(spec.versions ?? []).flatMap((version, index) =>
-      validateVersion(version, `spec.versions[${index}]`, old),
-    ),
+    ...validateSchemas(spec.versions ?? [], old),
+    ...(spec.versions ?? []).flatMap((version, index) => validateVersion(version, `spec.versions[${index}]`)),
     ...validateCustomResourceNames(spec.names, "spec.names"),
     ...validateConversion(definition),
     ...(spec.preserveUnknownFields === true
@@ -129,11 +129,27 @@ function validateVersionList(versions: readonly CustomResourceVersion[]): Status
   return causes;
 }
 
-function validateVersion(
-  version: CustomResourceVersion,
-  path: string,
+function validateSchemas(
+  versions: readonly CustomResourceVersion[],
   old: CustomResourceDefinition | undefined,
 ): StatusCause[] {
+  const stored = new Map(old?.spec.versions.map(({ name, schema }) => [name, schema?.openAPIV3Schema]));
+  const schemas = versions.flatMap(({ name, schema: wrapper }, index) => {
+    const schema = wrapper?.openAPIV3Schema;
+    const path = `spec.versions[${index}].schema.openAPIV3Schema`;
+    return schema === undefined ? [] : [{ path, schema, isStored: deepEqual(schema, stored.get(name)) }];
+  });
+  // A stored schema stays valid, even if it was accepted under other rules.
+  const changed = schemas.filter(({ isStored }) => !isStored);
+  if (changed.length === 0) return [];
+  const tooLarge = validateSchemaTotals(schemas.map(({ path, schema }) => [path, schema]));
+  if (tooLarge.length > 0) return tooLarge;
+  return changed.flatMap(({ path, schema }) =>
+    validateStructuralSchema(schema, path, { limitRuleCost: true }),
+  );
+}
+
+function validateVersion(version: CustomResourceVersion, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   const errors = validateDns1035Label(version.name ?? "");
   if (errors.length > 0) causes.push(invalidValue(`${path}.name`, version.name ?? "", errors.join(",")));
@@ -141,13 +157,8 @@ function validateVersion(
     const detail = "can only be set for deprecated versions";
     causes.push(invalidValue(`${path}.deprecationWarning`, version.deprecationWarning, detail));
   }
-  const schema = version.schema?.openAPIV3Schema;
-  const schemaPath = `${path}.schema.openAPIV3Schema`;
-  const stored = old?.spec.versions.find(({ name }) => name === version.name)?.schema?.openAPIV3Schema;
-  if (schema === undefined) causes.push(required(schemaPath, "schemas are required"));
-  // A stored schema stays valid, even if it was accepted under other rules.
-  else if (!deepEqual(schema, stored)) {
-    causes.push(...validateStructuralSchema(schema, schemaPath, { limitRuleCost: true }));
+  if (version.schema?.openAPIV3Schema === undefined) {
+    causes.push(required(`${path}.schema.openAPIV3Schema`, "schemas are required"));
   }
   return [
     ...causes,

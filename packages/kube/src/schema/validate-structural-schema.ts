@@ -28,7 +28,7 @@ export function validateStructuralSchema(
   if (causes.length > 0) return causes;
   // The remaining checks compile the schema, which requires the checks above to have passed.
   const node = compileNode(schema);
-  return [...validateDefaults(schema, path), ...validateRuleSchemas(node, path, limitRuleCost)];
+  return [...validateDefaults(node, path), ...validateRuleSchemas(node, path, limitRuleCost)];
 }
 
 /** A node's position in the schema. The rules differ slightly for the root, fields and items. */
@@ -70,7 +70,10 @@ function* validatePatterns(schema: StructuralSchema, path: string): Iterable<Sta
 }
 
 /** Returns the `allOf`, `anyOf`, `oneOf` and `not` branches of a schema with their paths. */
-function branchesOf(schema: StructuralSchema, path: string): [path: string, branch: StructuralSchema][] {
+export function branchesOf(
+  schema: StructuralSchema,
+  path: string,
+): [path: string, branch: StructuralSchema][] {
   const branches: [string, StructuralSchema][] = [];
   for (const junctor of ["allOf", "anyOf", "oneOf"] as const) {
     schema[junctor]?.forEach((branch, index) => branches.push([`${path}.${junctor}[${index}]`, branch]));

@@ -12,7 +12,7 @@ import { rulePath } from "./rule-path.ts";
 import type { CompiledRule, RuleNode } from "./rule-node.ts";
 
 /** The cost budget for all rules of one object. */
-const objectCostMax: number = 3_000_000;
+export const objectCostMax: number = 3_000_000;
 
 /**
  * Evaluates the CEL rules of a node, then those of its descendants. Null values are skipped. On update, only transition
