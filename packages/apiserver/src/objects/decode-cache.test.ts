@@ -8,8 +8,7 @@ const version = {} as never;
 function held(spec: unknown): number {
   const cache = new DecodeCache(1_000_000);
   const values = Array.from({ length: 10 }, () => new Uint8Array());
-  for (const value of values)
-    cache.add(value, version, { apiVersion: "v1", kind: "A", metadata: {}, spec } as never);
+  for (const value of values) cache.add(value, version, { apiVersion: "v1", kind: "A", metadata: {}, spec });
   return values.filter((value) => cache.get(value, version) !== undefined).length;
 }
 
