@@ -53,3 +53,26 @@ test("a list of tags that too many locations repeat is refused", async () => {
   assert.deepEqual([locationCount, tags.byteLength], [102, 4 * (103 + 101 * 2_000)]);
   await assert.rejects(compile(2_000), /the 2002 locations have over 4000000 geo tags in total; shorten/);
 });
+
+test("compiling pauses more often between large records", async () => {
+  const before = Array<boolean>(5_000).fill(true);
+  const networks = Object.entries(networksOf(20, 20)).map(([text, record]) => [text, { before, ...record }]);
+  assert.equal(await pausesOf({ database: new MmdbFile(bytesOf(Object.fromEntries(networks))) }), 5);
+});
+
+test("the memory for distinct values is announced, and too many are refused", async () => {
+  const nodeCount = 2 ** 19 - 1;
+  // A complete tree in which each leaf has its own value, without the time that writing its file would take.
+  const database = {
+    ...{ nodeCount, byteLength: 2 ** 24, steps: 0 },
+    child: (node: number, bit: number) => 2 * node + 1 + bit,
+    recordAt: (child: number) => child,
+    field: (recordAt: number) => recordAt.toString(36),
+  } as unknown as MmdbFile;
+  let announcedBytes = 0;
+  await assert.rejects(
+    compileGeo({ fields, database }, async (nextBytes = 0) => void (announcedBytes = nextBytes)),
+    { code: "TooLarge", message: /over 500000 distinct values of datacenter; use fields with fewer values/ },
+  );
+  assert.ok(announcedBytes > 56 * 499_000, `${announcedBytes}`);
+});

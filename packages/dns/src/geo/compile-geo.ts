@@ -30,6 +30,10 @@ interface Place {
 
 /** Each location repeats its list in `GeoState.tags`, at four bytes per tag. */
 const locationTagsMax = 4_000_000;
+/** Over twice the number of cities or autonomous systems in public databases. */
+const placesMax = 500_000;
+/** Below this many entries, a Map grows by less than 1 MiB at once. */
+const smallMapSize = 16_384;
 const noTags: readonly string[] = [];
 const countryField = "country.iso_code";
 const continentField = "continent.code";
@@ -59,11 +63,12 @@ const embeddings: readonly { readonly head: readonly number[]; readonly prefix: 
  */
 export async function compileGeo(
   { fields, database, map, trusted }: GeoInputs,
-  pause: Pause = async () => {},
+  onPause: Pause = async () => {},
 ): Promise<GeoState> {
   const wanted = [...new Set([...fields, ...placeFields(map)])];
   const tagLists = new TagListTable();
-  const places = new PlaceTable(wanted.length, tagLists);
+  const places = new PlaceTable(wanted, tagLists);
+  const pause: Pause = (nextBytes) => onPause(nextBytes ?? places.growthBytes);
   const mapNodes = map?.networks.reduce((sum, { prefix }) => sum + prefix, 0) ?? 0;
   const builder = new TrieBuilder(mapNodes + (database?.nodeCount ?? 0));
   const imported =
@@ -84,8 +89,12 @@ export async function compileGeo(
   const v4 = await withNetworks(imported.v4, 4);
   const v6 = await withNetworks(withEmbeddings(builder, imported.v6, v4), 16);
   const locations = new LocationTable(fields, { wanted, map, tagLists });
+  const locationOf = new Int32Array(places.size).fill(-1);
   const { trie, roots } = await builder.freeze([v4, v6], {
-    leafOf: (place) => locations.of(places.at(place)),
+    leafOf: (place) => {
+      if (locationOf[place] === -1) locationOf[place] = locations.of(places.at(place));
+      return locationOf[place]!;
+    },
     pause,
   });
   const state = { trie, roots: { v4: roots[0]!, v6: roots[1]! }, ...locations.share() };
@@ -169,17 +178,36 @@ class PlaceTable {
   readonly #places: Place[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #joined = new Map<string, number>();
+  readonly #fields: readonly string[];
   readonly #tagLists: TagListTable;
 
-  constructor(width: number, tagLists: TagListTable) {
+  constructor(fields: readonly string[], tagLists: TagListTable) {
+    this.#fields = fields;
     this.#tagLists = tagLists;
-    this.add({ values: Array<undefined>(width).fill(undefined), tags: noTags });
+    this.add({ values: fields.map(() => undefined), tags: noTags });
   }
 
+  get size(): number {
+    return this.#places.length;
+  }
+
+  /** What a large table of places or locations allocates at once when it doubles, which any step can cause. */
+  get growthBytes(): number | undefined {
+    const entries = this.size + this.#joined.size;
+    return entries < smallMapSize ? undefined : 72 * entries;
+  }
+
+  /** @throws DnsError `TooLarge` */
   add(place: Place): number {
-    const key = JSON.stringify([place.values.map((value) => value ?? null), this.#tagLists.of(place.tags)]);
+    const ids = place.values.map((value) => (value === undefined ? "" : geoTagId(value)));
+    const key = [...ids, this.#tagLists.of(place.tags)].join();
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
+    if (this.size > placesMax)
+      throw new DnsError(
+        "TooLarge",
+        `there are over ${placesMax} distinct values of ${this.#fields.join(", ")}; use fields with fewer values, such as ${countryField}`,
+      );
     this.#numbers.set(key, this.#places.length);
     return this.#places.push(place) - 1;
   }
@@ -202,7 +230,6 @@ class PlaceTable {
 /** Interns locations. Places with the same compared fields and tags share one location. */
 class LocationTable {
   readonly #numbers = new Map<string, number>();
-  readonly #ofPlace = new Map<Place, number>();
   readonly #values: number[] = [];
   /** The number of each location's list in `#tagLists`. */
   readonly #tags: number[] = [];
@@ -230,12 +257,6 @@ class LocationTable {
     this.of({ values: wanted.map(() => undefined), tags: noTags });
   }
 
-  of(place: Place): number {
-    const known = this.#ofPlace.get(place) ?? this.#add(place);
-    this.#ofPlace.set(place, known);
-    return known;
-  }
-
   share(): Pick<GeoState, "values" | "tags" | "fieldCount" | "locationCount"> {
     const locationCount = this.#tags.length;
     const lists = this.#tags.map((list) => this.#tagLists.lists[list]!);
@@ -255,7 +276,7 @@ class LocationTable {
     return { values, tags: tags.buffer, fieldCount: this.#fields.length, locationCount };
   }
 
-  #add(place: Place): number {
+  of(place: Place): number {
     const value = (path: string): string | undefined => place.values[this.#wanted.indexOf(path)];
     const values = this.#fields.map((path) => geoTagId(value(path) ?? ""));
     const tags = this.#tagLists.of(this.#tagsOf(place, value));

@@ -11,6 +11,8 @@ import {
 const depthMax = 128;
 const unvisited = 0x7fff_ffff;
 const entered = 0x7fff_fffe;
+/** A prime, so that records of equal size use all slots. Large city databases have about this many records. */
+const cacheSlotsMax = 1_000_003;
 
 /**
  * Converts a database's search tree into a compact trie. Records that `leafOf` does not distinguish become one leaf.
@@ -23,18 +25,26 @@ export async function importMmdb(
   file: MmdbFile,
   { leafOf, pause }: { readonly leafOf: (recordAt: number) => number; readonly pause: Pause },
 ): Promise<{ readonly v4: TrieReference; readonly v6: TrieReference }> {
-  await pause(4 * file.nodeCount);
+  const slots = Math.min(file.byteLength, cacheSlotsMax);
+  await pause(4 * file.nodeCount + 8 * slots);
   const made = new Int32Array(file.nodeCount).fill(unvisited);
-  const leaves = new Map<number, TrieReference>();
+  // A cache of fixed size, because a Map would double with the number of records.
+  const cachedRecords = new Uint32Array(slots);
+  const cachedLeaves = new Int32Array(slots);
+  let records = 0;
   const resolve = (child: number): TrieReference => {
     if (child < file.nodeCount) return made[child]!;
     if (child === file.nodeCount) return ~0;
-    let leaf = leaves.get(child);
-    if (leaf === undefined) leaves.set(child, (leaf = ~leafOf(file.recordAt(child))));
-    return leaf;
+    const slot = child % slots;
+    if (cachedRecords[slot] !== child) {
+      cachedRecords[slot] = child;
+      cachedLeaves[slot] = ~leafOf(file.recordAt(child));
+      records++;
+    }
+    return cachedLeaves[slot]!;
   };
 
-  let leavesAtPause = 0;
+  let fileStepsAtPause = file.steps;
   const path = [0];
   made[0] = entered;
   for (let steps = 1; path.length > 0; steps++) {
@@ -53,8 +63,10 @@ export async function importMmdb(
       made[node] = builder.node(left, right);
       path.pop();
     }
-    if (steps % stepsBetweenPauses === 0 || leaves.size - leavesAtPause >= recordsBetweenPauses) {
-      leavesAtPause = leaves.size;
+    const hasReadMuch =
+      records >= recordsBetweenPauses || file.steps - fileStepsAtPause >= stepsBetweenPauses;
+    if (steps % stepsBetweenPauses === 0 || hasReadMuch) {
+      [records, fileStepsAtPause] = [0, file.steps];
       await pause();
     }
   }

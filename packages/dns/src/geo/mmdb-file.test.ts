@@ -88,3 +88,19 @@ test("a corrupt or truncated file never causes a crash or an infinite loop", asy
   }
   assert.ok(refused > 100, `only ${refused} refused`);
 });
+
+test("a field that is too long, or too far into its record, is refused by name", () => {
+  const list = Array<boolean>(11_000).fill(true);
+  const map = Object.fromEntries(list.map((value, at) => [`k${at}`, value]));
+  const record = { fits: "x".repeat(1_024), long: "x".repeat(1_025), a: "a" };
+  const networks = { "0.0.0.0/2": { ...record, list, last: "z" }, "64.0.0.0/2": map };
+  const file = new MmdbFile(writeMmdb({ ipVersion: 4, recordBits: 24, networks }));
+  const read = (path: string, bits = "00") => file.field(recordOf(file, bits), path.split("."));
+  assert.throws(() => read("long"), /the field long has a value of over 1024 bytes; use another field/);
+  assert.throws(() => read("last"), /the field last is not in the first 10000 keys and values/);
+  assert.throws(() => read("list.10999"), /the field list.10999 is not in the first/);
+  const { steps } = file;
+  assert.throws(() => read("absent", "01"), { code: "BadGeoData" });
+  assert.ok(file.steps - steps < 10_010);
+  assert.deepEqual([read("fits")?.length, read("a")], [1_024, "a"]);
+});

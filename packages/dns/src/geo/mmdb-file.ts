@@ -12,10 +12,14 @@ const kind = {
   array: 11,
   boolean: 14,
 } as const;
+const scalarKinds: ReadonlySet<number> = new Set([kind.text, kind.uint16, kind.uint32, kind.uint64]);
 const metadataMarker = Uint8Array.from("\xab\xcd\xefMaxMind.com", (character) => character.charCodeAt(0));
 const metadataBytesMax = 128 * 1024;
 const separatorBytes = 16;
 const pointerBases = [0, 2048, 526_336, 0] as const;
+/** Any number of records can point to one value, so the file's size does not limit the cost of reading them. */
+const fieldStepsMax = 10_000;
+const fieldBytesMax = 1_024;
 
 /**
  * Reads a MaxMind DB (format 2.0) in place, decoding only the requested nodes and fields.
@@ -33,6 +37,8 @@ export class MmdbFile {
   readonly #recordBits: number;
   readonly #dataAt: number;
   readonly #dataEnd: number;
+  #steps = 0;
+  #stepsMax = Infinity;
 
   /** @throws DnsError `BadGeoData` if the data is not a complete MaxMind DB */
   constructor(bytes: Uint8Array) {
@@ -62,6 +68,11 @@ export class MmdbFile {
 
   get byteLength(): number {
     return this.#bytes.length;
+  }
+
+  /** The number of keys and values that have been read or skipped so far, as a measure of work. */
+  get steps(): number {
+    return this.#steps;
   }
 
   /**
@@ -101,9 +112,10 @@ export class MmdbFile {
   /**
    * Returns the string or unsigned integer at a path of keys and indexes as a string, or `undefined` if there is none.
    *
-   * @throws DnsError `BadGeoData` if the data along the path is corrupt
+   * @throws DnsError `BadGeoData` if the data along the path is corrupt or too large
    */
   field(recordAt: number, path: readonly string[]): string | undefined {
+    this.#stepsMax = this.#steps + fieldStepsMax;
     let value = this.#head(this.#follow(recordAt));
     for (const key of path) {
       const at =
@@ -112,18 +124,23 @@ export class MmdbFile {
           : value.kind === kind.array
             ? this.#arrayValue(value, key)
             : undefined;
+      if (this.#steps > this.#stepsMax)
+        throw tooLarge(path, `is not in the first ${fieldStepsMax} keys and values of its record`);
       if (at === undefined) return undefined;
       value = this.#head(this.#follow(at));
     }
-    return this.#scalar(value);
+    if (!scalarKinds.has(value.kind)) return undefined;
+    if (value.size > fieldBytesMax) throw tooLarge(path, `has a value of over ${fieldBytesMax} bytes`);
+    return value.kind === kind.text ? this.#text(value) : String(this.#number(value));
   }
 
   #mapValue(map: Head, key: string): number | undefined {
     let { at } = map;
-    for (let left = map.size; left > 0; left--) {
+    for (let left = map.size; left > 0 && this.#steps <= this.#stepsMax; left--) {
       const name = this.#head(this.#follow(at));
       at = this.#skip(at);
-      if (name.kind === kind.text && this.#text(name) === key) return at;
+      // A UTF-16 code unit takes at most three bytes, so a longer name need not be decoded.
+      if (name.kind === kind.text && name.size <= 3 * key.length && this.#text(name) === key) return at;
       at = this.#skip(at);
     }
     return undefined;
@@ -132,26 +149,13 @@ export class MmdbFile {
   #arrayValue(array: Head, key: string): number | undefined {
     const index = /^\d{1,6}$/.test(key) ? Number(key) : array.size;
     if (index >= array.size) return undefined;
-    let { at } = array;
-    for (let left = index; left > 0; left--) at = this.#skip(at);
-    return at;
+    return this.#skip(array.at, index);
   }
 
-  #scalar(value: Head): string | undefined {
-    switch (value.kind) {
-      case kind.text:
-        return this.#text(value);
-      case kind.uint16:
-      case kind.uint32:
-      case kind.uint64: {
-        let number = 0;
-        for (let index = 0; index < value.size; index++)
-          number = number * 256 + this.#bytes[value.at + index]!;
-        return String(number);
-      }
-      default:
-        return undefined;
-    }
+  #number({ at, size }: Head): number {
+    let number = 0;
+    for (let index = 0; index < size; index++) number = number * 256 + this.#bytes[at + index]!;
+    return number;
   }
 
   #text({ at, size }: Head): string {
@@ -170,10 +174,10 @@ export class MmdbFile {
     return target;
   }
 
-  /** Returns the end offset of a value. Each step consumes at least one byte, so the loop terminates. */
-  #skip(from: number): number {
+  /** Returns the end offset of `count` values. Stops early past `#stepsMax`, which the caller must check. */
+  #skip(from: number, count = 1): number {
     let at = from;
-    for (let left = 1; left > 0; left--) {
+    for (let left = count; left > 0 && ++this.#steps <= this.#stepsMax; left--) {
       const byte = this.#byte(at);
       if (byte >>> 5 === kind.pointer) {
         at += 2 + ((byte >>> 3) & 3);
@@ -222,6 +226,12 @@ const decoder = new TextDecoder();
 
 function corrupt(message: string): DnsError {
   return new DnsError("BadGeoData", message);
+}
+
+function tooLarge(path: readonly string[], problem: string): DnsError {
+  return corrupt(
+    `the field ${path.join(".")} ${problem}; use another field, or a database with smaller records`,
+  );
 }
 
 /** Returns the offset after the last metadata marker in the final 128 KiB, or -1. */

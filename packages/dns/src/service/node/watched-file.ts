@@ -50,7 +50,7 @@ function checkMemory(nextBytes: number): void {
   if (hasRoom(memory, nextBytes)) return;
   throw new DnsError(
     "TooLarge",
-    `too little of the memory limit of ${Math.round(memory.limitBytes / 2 ** 20)} MiB is free; raise it by up to three times the database's size, or use a smaller one`,
+    `too little of the memory limit of ${Math.round(memory.limitBytes / 2 ** 20)} MiB is free; raise it by up to three times the database's size plus 0.5 kB per distinct value of the configured fields, or use a smaller database or fields with fewer values`,
   );
 }
 
