@@ -42,6 +42,6 @@ function removeSets({ owner, type }: UpdateRecord, draft: ZoneDraft): void {
 /** RFC 2136 §3.4.2.4. */
 function removeRecord({ owner, type, rdata }: UpdateRecord, draft: ZoneDraft): void {
   if (type === typeSoa) return;
-  const isLastNs = type === typeNs && draft.isApex(owner) && draft.keys(owner, typeNs)?.size === 1;
+  const isLastNs = type === typeNs && draft.isApex(owner) && draft.count(owner, typeNs) === 1;
   if (!isLastNs) draft.remove(owner, type, rdata);
 }

@@ -21,7 +21,7 @@ export function checkPrerequisites(
       case updateClass.none: {
         const isName = type === typeAny;
         if (rdata.length > 0 || (isMetaType(type) && !isName)) return rcode.formErr;
-        const exists = isName ? draft.types(owner).length > 0 : draft.keys(owner, type) !== undefined;
+        const exists = isName ? draft.types(owner).length > 0 : draft.count(owner, type) > 0;
         if (recordClass === updateClass.any && !exists) return isName ? rcode.nxDomain : rcode.nxRRset;
         if (recordClass === updateClass.none && exists) return isName ? rcode.yxDomain : rcode.yxRRset;
         break;
@@ -39,8 +39,9 @@ export function checkPrerequisites(
     }
   }
   for (const { owner, type, keys } of wanted.values()) {
-    const present = draft.keys(owner, type);
-    const equal = present?.size === keys.size && [...keys].every((key) => present.has(key));
+    // Compare the sizes first, so that no more records are decoded than the message has.
+    const equal =
+      draft.count(owner, type) === keys.size && keys.values().every((key) => draft.has(owner, type, key));
     if (!equal) return rcode.nxRRset;
   }
   return rcode.noError;

@@ -12,7 +12,7 @@ import { add, dataOf, openFixture, rcode, type UpdateFixture } from "../testdata
 import { TransferMemory } from "../transfer/transfer-memory.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
-import { composeUpdate, type UpdateChange } from "./compose-update.ts";
+import { composeUpdate, type UpdateChange, type UpdatePrerequisite } from "./compose-update.ts";
 import { replayJournal } from "./journal-replay.ts";
 import { UpdateJournal } from "./update-journal.ts";
 import { UpdateServer } from "./update-server.ts";
@@ -205,10 +205,25 @@ test("the memory for an update is checked while its names are read", async (cont
     throw new DnsError("TooLarge", "no room");
   };
   const { zone, update } = await openFixture({ text: wideText, checkMemory });
-  const reads = context.mock.method(zone, "recordSetsOf");
+  // Decoding copies each record once, and each name has 1,000.
+  const reads = context.mock.method(zone.tree.view.octets, "slice");
   assert.equal(await update(...wideNames.map((name) => add(name, "TXT", "x"))), rcode.refused);
-  assert.ok(reads.mock.callCount() < 10, `${reads.mock.callCount()}`);
+  assert.ok(reads.mock.callCount() > 0 && reads.mock.callCount() < 10_000, `${reads.mock.callCount()}`);
   assert.equal(await update(add("h0.u.test", "TXT", "x")), rcode.noError);
+});
+
+test("prerequisites and deletions of whole RRsets decode no records", async () => {
+  const checkMemory = (): void => assert.fail("megabytes of records were decoded");
+  const { send, update } = await openFixture({ text: wideText, checkMemory });
+  const check = (prerequisiteOf: (name: string) => UpdatePrerequisite) =>
+    send(composeUpdate({ zone: "u.test", prerequisites: wideNames.map(prerequisiteOf), changes: [] }));
+  assert.equal(await check((name) => ({ kind: "nameInUse", name })), rcode.noError);
+  assert.equal(await check((name) => ({ kind: "setExists", name, type: "AAAA" })), rcode.noError);
+  assert.equal(await check((name) => ({ kind: "setAbsent", name, type: "A" })), rcode.noError);
+  const data = ["2001:db8::1"];
+  assert.equal(await check((name) => ({ kind: "setEquals", name, type: "AAAA", data })), rcode.nxRRset);
+  assert.equal(await update(...wideNames.map(remove)), rcode.noError);
+  assert.equal(await check((name) => ({ kind: "nameNotInUse", name })), rcode.noError);
 });
 
 /** Opens a server for `z0.test` and so on. Its `send` signs each message with a new MAC, unless it is given one. */

@@ -1,20 +1,17 @@
-import { typeFromText, typeToText } from "../message/codes.ts";
-import { rdataFromText, rdataToText } from "../message/rdata.ts";
+import { typeToText } from "../message/codes.ts";
+import { rdataToText } from "../message/rdata.ts";
 import { typeA, typeAaaa, typeNs, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameToText, type Name } from "../name/name.ts";
 import type { AnswerPolicy, RecordSet } from "../zone/record-set.ts";
 import { isNewerSerial } from "../zone/serial.ts";
-import { storedBytesOf } from "../zone/tree-sets.ts";
+import { storedSetsOf, type StoredSet } from "../zone/tree-sets.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import { rdataKey } from "../zone/wire-set.ts";
+import { rdataKey, wireSetToText } from "../zone/wire-set.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import type { UpdateWork } from "./update-work.ts";
 
-export type DraftedZone = Pick<
-  Zone,
-  "origin" | "soa" | "tree" | "recordSetsOf" | "apexExtraTypes" | "isObserved"
->;
+export type DraftedZone = Pick<Zone, "origin" | "soa" | "tree" | "apexExtraTypes" | "isObserved">;
 
 export interface ZoneChange {
   /** The complete new RRsets of each changed owner, excluding the apex's SOA, NS and DNSSEC key RRsets. */
@@ -23,20 +20,25 @@ export interface ZoneChange {
   readonly step: ZoneStep;
 }
 
-/** Memory per stored byte of a name that is read: as text, and while it is decoded. */
+/** Memory per stored byte of an RRset that is read: as text, and while it is decoded. */
 const readCost = { kept: 4, peak: 16 };
 /** Memory per record: for its key, while it is rebuilt and journaled, and in the delta for the zone's listeners. */
 const recordCost = { key: 96, write: 96, delta: 256 };
+/** Memory per RRset of a name that the update mentions. */
+const setCost = 256;
 /** The copies of a record's text in the journal entry and the zone. */
 const writeCopies = 6;
 
 /** An RRset being edited. */
 interface DraftSet {
+  readonly owner: Name;
   readonly type: number;
-  readonly before: RecordSet | undefined;
+  readonly stored: StoredSet | undefined;
+  /** The decoded `stored`. Built on first use, because prerequisites and deletions rarely need it. */
+  before?: RecordSet;
   ttl: number;
   /** Keyed by `rdataKey`. Built on first use, because most RRsets of a name stay as in `before`. */
-  records: Map<string, string> | undefined;
+  records?: Map<string, string>;
   changed: boolean;
 }
 
@@ -69,23 +71,28 @@ export class ZoneDraft {
     return [...sets.values()].filter((set) => sizeOf(set) > 0).map((set) => set.type);
   }
 
-  /** Returns the `rdataKey` of each record in an RRset, or `undefined` if it is empty. */
-  keys(owner: Name, type: number): ReadonlySet<string> | undefined {
+  /** Returns the number of records in an RRset, without decoding them. */
+  count(owner: Name, type: number): number {
     const set = this.#setsOf(owner).get(type);
-    return set === undefined || sizeOf(set) === 0 ? undefined : new Set(this.#recordsOf(set).keys());
+    return set === undefined ? 0 : sizeOf(set);
+  }
+
+  /** Whether an RRset has the record with this `rdataKey`. */
+  has(owner: Name, type: number, key: string): boolean {
+    const set = this.#setsOf(owner).get(type);
+    return set !== undefined && this.#recordsOf(set).has(key);
   }
 
   /** Adds a record if it is new, and sets the TTL of its whole RRset (RFC 2181 §5.2). */
   add(owner: Name, { type, ttl, rdata }: Omit<WireRecord, "owner">): void {
     const sets = this.#setsOf(owner);
-    const set = sets.get(type) ?? {
+    const set = sets.getOrInsert(type, {
+      owner: foldName(owner),
       type,
-      before: undefined,
+      stored: undefined,
       ttl,
-      records: new Map<string, string>(),
       changed: true,
-    };
-    sets.set(type, set);
+    });
     const key = rdataKey(type, rdata);
     const records = this.#recordsOf(set);
     if (records.has(key) && set.ttl === ttl) return;
@@ -125,6 +132,7 @@ export class ZoneDraft {
       const { serial, ...soa } = this.#soa;
       step = { serial, soa };
     }
+    const isDifferent = (set: DraftSet): boolean => this.#isDifferent(set);
     for (const [key, sets] of this.#owners) {
       if (![...sets.values()].some(isDifferent)) continue;
       const isOrigin = key === this.#zone.origin;
@@ -137,7 +145,12 @@ export class ZoneDraft {
       if (!rest.some(isDifferent)) continue;
       owners.set(
         key,
-        rest.flatMap((set) => toRecordSet(key, set)),
+        rest.flatMap((set) => this.#toRecordSet(key, set)),
+      );
+      // The caller rebuilds all RRsets of a name at once.
+      this.#work.add(
+        0,
+        readCost.peak * rest.reduce((sum, set) => sum + (set.before ? set.stored!.bytes : 0), 0),
       );
     }
     let bytes = this.#zone.isObserved ? recordCost.delta * this.#deltaRecords : 0;
@@ -153,58 +166,62 @@ export class ZoneDraft {
     const key = nameToText(folded);
     const known = this.#owners.get(key);
     if (known !== undefined) return known;
-    const storedBytes = storedBytesOf(this.#zone.tree, folded);
-    this.#work.add(readCost.kept * storedBytes, readCost.peak * storedBytes);
     const sets = new Map<number, DraftSet>();
-    for (const before of this.#zone.recordSetsOf(key)) {
-      const type = typeFromText(before.type);
-      sets.set(type, { type, before, ttl: before.ttl, records: undefined, changed: false });
-    }
+    for (const stored of storedSetsOf(this.#zone.tree, folded))
+      sets.set(stored.type, { owner: folded, type: stored.type, stored, ttl: stored.ttl, changed: false });
+    this.#work.add(setCost * sets.size);
     this.#owners.set(key, sets);
     return sets;
   }
 
+  /** Decodes `set.before`, and returns its records in wire format. */
+  #read(set: DraftSet): readonly Uint8Array[] {
+    const { owner, stored } = set;
+    if (stored === undefined) return [];
+    this.#work.add(readCost.kept * stored.bytes, readCost.peak * stored.bytes);
+    const wire = stored.read();
+    set.before = wireSetToText(owner, wire);
+    return wire.rdatas;
+  }
+
+  #before(set: DraftSet): RecordSet | undefined {
+    if (set.before === undefined) this.#read(set);
+    return set.before;
+  }
+
   #recordsOf(set: DraftSet): Map<string, string> {
     if (set.records !== undefined) return set.records;
+    const rdatas = this.#read(set);
     const { type, before: { data = [] } = {} } = set;
     this.#work.add(data.reduce((bytes, text) => bytes + recordCost.key + text.length, 0));
-    return (set.records = new Map(data.map((text) => [rdataKey(type, rdataFromText(type, text)), text])));
+    return (set.records = new Map(data.map((text, index) => [rdataKey(type, rdatas[index]!), text])));
+  }
+
+  #isDifferent(set: DraftSet): boolean {
+    const { changed, stored, ttl, records } = set;
+    if (!changed || records === undefined) return false;
+    if (stored === undefined) return records.size > 0;
+    if (ttl !== stored.ttl || records.size !== stored.count) return true;
+    const { data } = this.#before(set)!;
+    return records.values().some((text, index) => text !== data[index]);
+  }
+
+  #toRecordSet(name: string, set: DraftSet): RecordSet[] {
+    const { stored, type, ttl, records } = set;
+    if (stored !== undefined && !this.#isDifferent(set)) return [this.#before(set)!];
+    if (records === undefined || records.size === 0) return [];
+    const policy = policyOf(type, this.#before(set)?.policy);
+    const data = [...records.values()];
+    return [{ name, type: typeToText(type), ttl, data, ...(policy === undefined ? {} : { policy }) }];
   }
 }
 
-function sizeOf({ before, records }: DraftSet): number {
-  return records?.size ?? before?.data.length ?? 0;
-}
-
-function isDifferent({ changed, before, ttl, records }: DraftSet): boolean {
-  if (!changed || records === undefined) return false;
-  if (before === undefined) return records.size > 0;
-  return (
-    ttl !== before.ttl ||
-    records.size !== before.data.length ||
-    [...records.values()].some((text, index) => text !== before.data[index])
-  );
-}
-
-function toRecordSet(owner: string, set: DraftSet): RecordSet[] {
-  const { before, type, ttl, records } = set;
-  if (before !== undefined && !isDifferent(set)) return [before];
-  if (records === undefined || records.size === 0) return [];
-  const policy = policyOf(set);
-  return [
-    {
-      name: before?.name ?? owner,
-      type: typeToText(type),
-      ttl,
-      data: [...records.values()],
-      ...(policy === undefined ? {} : { policy }),
-    },
-  ];
+function sizeOf({ stored, records }: DraftSet): number {
+  return records?.size ?? stored?.count ?? 0;
 }
 
 /** Drops a policy that refers to specific records. Address records then rotate, as in a zone file. */
-function policyOf({ before, type }: DraftSet): AnswerPolicy | undefined {
-  const policy = before?.policy;
+function policyOf(type: number, policy: AnswerPolicy | undefined): AnswerPolicy | undefined {
   if (policy?.kind === "fixed" || policy?.kind === "rotate") return policy;
   return type === typeA || type === typeAaaa ? { kind: "rotate" } : undefined;
 }

@@ -1,8 +1,8 @@
 import type { Name } from "../name/name.ts";
-import { readContent } from "./content-reader.ts";
+import { readContent, readSet } from "./content-reader.ts";
 import type { RecordSet } from "./record-set.ts";
 import { wireSetToText, type WireSet } from "./wire-set.ts";
-import { content } from "./zone-layout.ts";
+import { content, set as setWord } from "./zone-layout.ts";
 import type { ZoneTree } from "./zone-tree.ts";
 
 /** Yields every RRset of a tree: the apex first, then the other owners in canonical order (RFC 4034 §6.1). */
@@ -27,11 +27,33 @@ export function wireSetsOf(tree: ZoneTree, name: Name): readonly WireSet[] {
   return node === 0 ? [] : wireSetsAt(tree, node);
 }
 
-/** The size of a lowercase name's content block. */
-export function storedBytesOf(tree: ZoneTree, name: Name): number {
+/** The header of an RRset in a tree. `read` decodes its records, and is valid until the tree changes. */
+export interface StoredSet {
+  readonly type: number;
+  readonly ttl: number;
+  readonly count: number;
+  readonly bytes: number;
+  read(): WireSet;
+}
+
+/** Lists the RRsets of a lowercase name without decoding their records. */
+export function* storedSetsOf(tree: ZoneTree, name: Name): Generator<StoredSet> {
   const node = tree.find(name);
-  const at = node === 0 ? 0 : tree.contentOf(node);
-  return at === 0 ? 0 : 4 * tree.view.words[at + content.size]!;
+  const contentAt = node === 0 ? 0 : tree.contentOf(node);
+  if (contentAt === 0) return;
+  const { words } = tree.view;
+  let next = contentAt + content.sets;
+  for (let left = words[contentAt + content.info]! & 0xffff; left > 0; left--) {
+    const at = next;
+    next += words[at + setWord.size]!;
+    yield {
+      type: words[at + setWord.info]! & 0xffff,
+      ttl: words[at + setWord.ttl]!,
+      count: words[at + setWord.extent]! >>> 16,
+      bytes: 4 * (next - at),
+      read: () => readSet(tree.view, at, tree.origin),
+    };
+  }
 }
 
 /** Decodes a content block that is not in a tree yet. */
