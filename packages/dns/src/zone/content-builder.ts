@@ -23,7 +23,7 @@ import { recordTtl, type WireSet } from "./wire-set.ts";
 import { content, contentFlag, set as setWord, setFlag } from "./zone-layout.ts";
 
 /** What remains of a 65,535-octet message after the header, the longest question and the OPT record. */
-const bodyOctetsMax = 65_000;
+export const bodyOctetsMax = 65_000;
 const headOctets = 12;
 
 /** A target name in RDATA that lookups follow, and its offset in the body. */

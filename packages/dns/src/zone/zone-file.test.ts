@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
+import { Simulation } from "@meridian/runtime/sim";
 import * as fc from "fast-check";
 import { secondsFromText } from "./file-record.ts";
+import { WorkSlices } from "./work-slices.ts";
 import { parseZoneFile, ZoneFileReader } from "./zone-file.ts";
 
 const head = "$ORIGIN example.com.\n$TTL 1h\n@ IN SOA ns host ( 7 ; serial\n 2h 30m\n\t1w 5m )\n  NS ns\n";
@@ -147,6 +149,42 @@ test("an owner that recurs many times gets all its records", () => {
   const lines = Array.from({ length: 200 }, (_, index) => `$GENERATE 1-2 h$ A 192.0.2.${index}\n`);
   const { zone } = parseZoneFile(head + lines.join(""));
   assert.equal(zone?.recordSetsOf("h2.example.com")[0]?.data.length, 200);
+});
+
+/** Reads 40,000 lines after `head`. Fails if their records are all buffered. */
+async function readMany(lineOf: (index: number) => string) {
+  const checkMemory = (zoneBytes: number, nextBytes: number): void =>
+    assert.ok(zoneBytes + nextBytes < 7e6, `${zoneBytes} + ${nextBytes} bytes`);
+  const chunks = async function* () {
+    yield Buffer.from(`${head}ns A 192.0.2.53\n`);
+    for (let first = 0; first < 40_000; first += 1_000)
+      yield Buffer.from(Array.from({ length: 1_000 }, (_, at) => `${lineOf(first + at)}\n`).join(""));
+  };
+  const source = { path: "z", id: "z", size: 0, chunks, include: async () => "not found" };
+  const { clock } = new Simulation({ seed: 1 }).node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
+  return new ZoneFileReader({ checkMemory }).read(source, new WorkSlices(clock));
+}
+
+const addressOf = (index: number): string => `10.0.${index >> 8}.${index & 255}`;
+
+test("a huge record set is reported with its line, or ignored outside the zone, without being buffered", async () => {
+  const message = "the record set exceeds the limit of 65000 bytes; use fewer or shorter records";
+  for (const owner of ["h", "@"]) {
+    const { problems } = await readMany((index) => `${owner} A ${addressOf(index)}`);
+    assert.deepEqual(problems, [{ line: 8, message }]);
+  }
+  const { warnings } = await readMany((index) => `h.example.org. A ${addressOf(index)}`);
+  assert.match(warnings![0]!.message, /is not in the zone/);
+});
+
+test("repeated records are not buffered, whether or not they are consecutive", async () => {
+  const consecutive = await readMany((index) => `h A ${addressOf(index % 4_000)}`);
+  assert.equal(consecutive.zone?.recordSetsOf("h.example.com")[0]?.data.length, 4_000);
+  const { zone } = await readMany((index) => `${index % 2 ? "@" : "h"} A ${addressOf(index % 200)}`);
+  assert.deepEqual(
+    ["h.example.com", "example.com"].map((name) => zone?.recordSetsOf(name).at(-1)?.data.length),
+    [100, 100],
+  );
 });
 
 /** Lines after `head` and an address for its name server, and the one warning they cause. */

@@ -12,8 +12,8 @@ import {
   typeSoa,
   typeSrv,
 } from "../message/type-numbers.ts";
-import { equalNames, isAtOrBelow, nameToText, type Name } from "../name/name.ts";
-import { ContentBuilder } from "./content-builder.ts";
+import { equalNames, isAtOrBelow, nameOctetsMax, nameToText, type Name } from "../name/name.ts";
+import { bodyOctetsMax, ContentBuilder } from "./content-builder.ts";
 import { readContent } from "./content-reader.ts";
 import type { FileRecord, FileRecordSink } from "./file-record.ts";
 import { glueProblem, nameServerProblem } from "./name-server-check.ts";
@@ -42,7 +42,9 @@ interface FileSet {
   readonly type: number;
   readonly line: number;
   ttl: number;
-  readonly rdatas: Uint8Array[];
+  rdatas: Uint8Array[];
+  /** The `leastBytes` of the records that were appended since duplicates were last dropped. */
+  appendedBytes: number;
 }
 
 const caseFoldedTypes: ReadonlySet<number> = new Set([
@@ -62,6 +64,11 @@ const rebuiltWordsMax = 128;
 /** Estimates the peak memory of a record that waits for the rest of its RRset, and is then checked for duplicates. */
 export function bufferedBytes(rdata: Uint8Array): number {
   return 512 + 4 * rdata.length;
+}
+
+/** A lower bound for the size of a stored record, of which at most two names are compressed. */
+function leastBytes(rdata: Uint8Array): number {
+  return 12 + Math.max(0, rdata.length - 2 * nameOctetsMax);
 }
 
 /**
@@ -190,12 +197,32 @@ export class ZoneLoader implements FileRecordSink {
       this.#signatureLine = line;
     for (const set of this.#sets) {
       if (set.type !== type) continue;
-      set.rdatas.push(rdata);
+      this.#append(set, rdata);
       if (known !== set.ttl) this.#lowerTtl(set, known, line);
       return;
     }
     if (this.#sets.length >= typesPerNameMax) this.#report({ line, owner, message: tooManyTypes });
-    else this.#sets.push({ type, line, ttl: known, rdatas: [rdata] });
+    else this.#sets.push({ type, line, ttl: known, rdatas: [rdata], appendedBytes: 0 });
+  }
+
+  /**
+   * Limits the memory of an RRset, however many records the input has for it. One that is too large is cut just past
+   * the limit, so that building it still fails.
+   *
+   * @returns the `bufferedBytes` of the records that were dropped
+   */
+  #append(set: FileSet, rdata: Uint8Array): number {
+    set.rdatas.push(rdata);
+    set.appendedBytes += leastBytes(rdata);
+    if (set.appendedBytes <= bodyOctetsMax) return 0;
+    const bytesBefore = bufferedBytesOf(set);
+    const { rdatas } = this.#toWireSet(set);
+    let count = 0;
+    for (let bytes = 0; count < rdatas.length && bytes <= bodyOctetsMax; count++)
+      bytes += leastBytes(rdatas[count]!);
+    set.rdatas = rdatas.slice(0, count);
+    set.appendedBytes = 0;
+    return bytesBefore - bufferedBytesOf(set);
   }
 
   #noteNameServer({ owner, rdata: server, line }: FileRecord): void {
@@ -232,14 +259,16 @@ export class ZoneLoader implements FileRecordSink {
           line,
           message: `${cause} and is ignored; correct the name, or remove its records`,
         });
-    } else if (equalNames(owner, tree.origin)) this.#apexSets.push(...this.#retain(sets));
+    } else if (equalNames(owner, tree.origin)) this.#retain(owner, this.#apexSets, sets);
     else this.#put(owner, sets);
   }
 
   /** Copies RRsets that are kept until the end, because each RDATA may be a view that keeps a large buffer alive. */
-  #retain(sets: readonly FileSet[]): readonly FileSet[] {
-    for (const { rdatas } of sets) for (const rdata of rdatas) this.#retainedBytes += bufferedBytes(rdata);
-    return sets.map((set) => ({ ...set, rdatas: set.rdatas.map((rdata) => new Uint8Array(rdata)) }));
+  #retain(owner: Name, kept: FileSet[], sets: readonly FileSet[]): void {
+    for (const set of sets) {
+      const copy = { ...set, rdatas: set.rdatas.map((rdata) => new Uint8Array(rdata)) };
+      this.#retainedBytes += bufferedBytesOf(copy) - this.#merge(owner, kept, copy);
+    }
   }
 
   #put(owner: Name, sets: readonly FileSet[]): void {
@@ -265,7 +294,7 @@ export class ZoneLoader implements FileRecordSink {
       return;
     }
     const deferred = this.#deferred.get(present) ?? { owner, sets: [] };
-    deferred.sets.push(...this.#retain(sets));
+    this.#retain(owner, deferred.sets, sets);
     this.#deferred.set(present, deferred);
   }
 
@@ -301,16 +330,26 @@ export class ZoneLoader implements FileRecordSink {
       line: 0,
       ttl,
       rdatas: [...rdatas],
+      appendedBytes: 0,
     }));
-    for (const set of sets) {
-      const earlier = joined.find(({ type }) => type === set.type);
-      if (earlier !== undefined) {
-        if (earlier.ttl !== set.ttl) this.#lowerTtl(earlier, set.ttl, set.line);
-        for (const rdata of set.rdatas) earlier.rdatas.push(rdata);
-      } else if (joined.length < typesPerNameMax) joined.push(set);
-      else this.#report({ line: set.line, owner, message: tooManyTypes });
+    for (const set of sets) this.#merge(owner, joined, set);
+    return joined.map((set) => this.#toWireSet(set));
+  }
+
+  /** Adds an RRset to an owner's. @returns the `bufferedBytes` of the records that were dropped */
+  #merge(owner: Name, sets: FileSet[], set: FileSet): number {
+    const earlier = sets.find(({ type }) => type === set.type);
+    if (earlier !== undefined) {
+      if (earlier.ttl !== set.ttl) this.#lowerTtl(earlier, set.ttl, set.line);
+      return set.rdatas.reduce((dropped, rdata) => dropped + this.#append(earlier, rdata), 0);
     }
-    return joined.map((set) => toWireSet(this.#warn === undefined ? set : withoutCaseDuplicates(set)));
+    if (sets.length < typesPerNameMax) sets.push(set);
+    else this.#report({ line: set.line, owner, message: tooManyTypes });
+    return 0;
+  }
+
+  #toWireSet(set: FileSet): WireSet {
+    return toWireSet(this.#warn === undefined ? set : withoutCaseDuplicates(set));
   }
 
   /** Returns the first line of the RRset that an error is about. */
@@ -375,6 +414,10 @@ export class ZoneLoader implements FileRecordSink {
       return undefined;
     }
   }
+}
+
+function bufferedBytesOf({ rdatas }: FileSet): number {
+  return rdatas.reduce((sum, rdata) => sum + bufferedBytes(rdata), 0);
 }
 
 function toWireSet({ type, ttl, rdatas }: FileSet): WireSet {
