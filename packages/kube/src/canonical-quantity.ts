@@ -28,8 +28,12 @@ export function formatQuantity({ nanos }: Quantity, format: QuantityFormat): str
     return `${digits}${["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"][power]}`;
   }
   if (format === "DecimalExponent") {
-    const [digits, power] = factorOut(nanos, 1000n, Infinity);
-    return power === 3 ? String(digits) : `${digits}e${power * 3 - 9}`;
+    // Repeated division is slow for a number with 1,000 digits.
+    const text = String(nanos);
+    let end = text.length;
+    while (text.endsWith("000", end)) end -= 3;
+    const exponent = text.length - end - 9;
+    return exponent === 0 ? text.slice(0, end) : `${text.slice(0, end)}e${exponent}`;
   }
   const [digits, power] = factorOut(nanos, 1000n, 9);
   return `${digits}${["n", "u", "m", "", "k", "M", "G", "T", "P", "E"][power]}`;

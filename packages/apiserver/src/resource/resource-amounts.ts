@@ -38,7 +38,11 @@ export function resourceListOf(amounts: Amounts): ResourceList {
 }
 
 export function sum(all: Iterable<Amounts>): Amounts {
-  return combine(all, (a, b) => ({ nanos: a.nanos + b.nanos, binary: a.nanos === 0n ? b.binary : a.binary }));
+  return combine(all, add);
+}
+
+function add(a: Amount, b: Amount): Amount {
+  return { nanos: a.nanos + b.nanos, binary: a.nanos === 0n ? b.binary : a.binary };
 }
 
 /** Takes the largest amount of each resource. */
@@ -80,12 +84,15 @@ export interface PodResources {
  */
 export function podTotal(spec: PodResources, field: keyof Requirements): Amounts {
   const of = ({ resources }: { readonly resources?: Requirements }): Amounts => amountsOf(resources?.[field]);
-  const sidecars: Amounts[] = [];
+  const sidecars = new Map<string, Amount>();
   const stages: Amounts[] = [];
   for (const container of spec.initContainers ?? []) {
-    stages.push(sum([...sidecars, of(container)]));
-    if (container.restartPolicy === "Always") sidecars.push(of(container));
+    // A resource that only the sidecars use cannot peak here.
+    const stage = new Map<string, Amount>();
+    for (const [name, amount] of of(container)) stage.set(name, add(sidecars.get(name) ?? zero, amount));
+    stages.push(stage);
+    if (container.restartPolicy === "Always") for (const [name, amount] of stage) sidecars.set(name, amount);
   }
-  const running = sum([...(spec.containers ?? []).map(of), ...sidecars]);
+  const running = sum([...(spec.containers ?? []).map(of), sidecars]);
   return new Map([...max([running, ...stages]), ...of(spec)]);
 }
