@@ -173,6 +173,9 @@ export function parseFieldsV1(fields: unknown): FieldSet | undefined {
   return new FieldSet(members, children);
 }
 
+/** Shared, because an object can have hundreds of thousands. */
+const leaf: JsonObject = Object.freeze({});
+
 /** `isMember` adds the `.` that marks the set's own path as owned. */
 export function composeFieldsV1({ children, members }: FieldSet, isMember = false): JsonObject {
   const fields: Record<string, JsonObject> = isMember ? { ".": {} } : {};
@@ -180,7 +183,7 @@ export function composeFieldsV1({ children, members }: FieldSet, isMember = fals
   for (const element of children.keys()) if (!members.has(element)) elements.push(element);
   for (const element of elements.sort()) {
     const child = children.get(element);
-    fields[element] = child === undefined ? {} : composeFieldsV1(child, members.has(element));
+    fields[element] = child === undefined ? leaf : composeFieldsV1(child, members.has(element));
   }
   return fields;
 }

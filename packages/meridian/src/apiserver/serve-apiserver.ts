@@ -8,6 +8,7 @@ import { OptionReader } from "../cli/option-values.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
 import { FolderLock } from "../data-folder/folder-lock.ts";
+import { fitHeapToContainer } from "../operator/heap-tuning.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import type { ApiserverOptions } from "./apiserver-options.ts";
 import { choosePort, type ChosenPort } from "./choose-port.ts";
@@ -25,7 +26,9 @@ export async function serveApiserver(
   for (const problem of serviceRangeProblems(options.network ?? {})) reader.problem(problem);
   reader.finish();
   const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
+  const heap = fitHeapToContainer();
   const { server, kubeconfigPath, last } = await startApiserver(options, { log, closing });
+  heap.isStarting = false;
   terminal.print(`API server ready at ${server}`);
   if (last !== undefined) terminal.print(lastPortText(last));
   terminal.print(`kubeconfig: ${kubeconfigPath}`);

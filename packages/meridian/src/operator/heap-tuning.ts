@@ -10,7 +10,7 @@ import { startupFlags } from "./startup-flags.ts";
 const checkIntervalMs = 50;
 
 export interface HeapTuning {
-  /** Set it while the operator is not ready. */
+  /** Set it while the process is not ready. */
   isStarting: boolean;
 }
 
