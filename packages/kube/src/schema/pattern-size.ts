@@ -54,7 +54,7 @@ function expandedSize(pattern: string, sizeOf: (atom: string) => number): number
       start = text === "(" ? total : (groupStarts.pop() ?? 0);
       total += 1;
     } else if (/^(?:[*+?|]|\(\?.*|\\Q(?:\\E)?)$/.test(text)) {
-      // These are no operands: a repetition after `(?i)` or `\Q\E` applies to what precedes them.
+      // These are not operands: a repetition after `(?i)` or `\Q\E` applies to what precedes them.
       total += 2;
     } else {
       if (text.startsWith("\\Q")) total += text.length;

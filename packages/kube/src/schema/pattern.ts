@@ -1,5 +1,5 @@
 import { RE2JS } from "re2js";
-import { patternCharactersMax, patternSize } from "./pattern-size.ts";
+import { patternCharactersMax, patternInstructions, patternSize } from "./pattern-size.ts";
 import { SizedCache } from "./sized-cache.ts";
 
 /** A compiled RE2 regular expression. Matching takes linear time in the length of the input. */
@@ -21,7 +21,7 @@ export const patternsSizeMax: number = 100_000;
 /** A `Pattern` does not hold its program, so memory does not grow with the number of schemas. */
 const programs = new SizedCache<string, RE2JS>(2 * patternsSizeMax);
 
-/** A program caches up to 8 MiB of DFA states, at worst one per character. All are dropped at this estimated size. */
+/** Each program caches up to 8 MiB of DFA states. All are reset when their estimated total exceeds this. */
 const stateBytesMax = 16 * 1024 * 1024;
 let stateBytes = 0;
 
@@ -35,12 +35,13 @@ export function compilePattern(pattern: string): Pattern {
     throw new PatternError(`the expression is longer than ${patternCharactersMax} characters`);
   }
   const size = patternSize(pattern);
+  const instructions = patternInstructions(pattern);
   const programFor = (text: string): RE2JS => {
     if (stateBytes > stateBytesMax) {
       for (const program of programs.values()) program.reset();
       stateBytes = 0;
     }
-    stateBytes += (text.length + 1) * (200 + 8 * size);
+    stateBytes += (text.length + 1) * (200 + 8 * instructions);
     return programs.get(pattern, size, () => compileRe2(pattern));
   };
   // Reports syntax errors now rather than at the first match.

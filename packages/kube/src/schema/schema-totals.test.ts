@@ -82,8 +82,8 @@ test("the types that rules declare have a total size", () => {
 
 test("the defaults of a schema share one cost budget", () => {
   const field = {
-    ...ruled({ type: "string", maxLength: 30_000 }, "!self.matches('0{1000}')"),
-    default: "a".repeat(30_000),
+    ...ruled({ type: "string", maxLength: 150_000 }, "!self.matches('0{1000}')"),
+    default: "a".repeat(150_000),
   };
   assert.equal(errors(crd(object(1, () => field))), "");
   assert.match(errors(crd(object(5, () => field))), /running out of cost budget/);

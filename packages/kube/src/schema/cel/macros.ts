@@ -24,7 +24,7 @@ interface Macro {
 const comparable = (a: Type | undefined, b: Type): boolean =>
   a === undefined || a.name === "null" || b.name === "null" || a.matches(b) || b.matches(a);
 
-/** CEL allows no such keys. With them, each `{x: x}` would double the size of a type, which is also built at run time. */
+/** CEL does not allow lists, maps or optionals as map keys. With them, each `{x: x}` would double the size of a type, which is also built at run time. */
 const keyProblem = "a map key must not be a list, a map or an optional; use a string, an int or a bool";
 
 /** The functions that rewritten expressions call; see `rewriteExpression`. */

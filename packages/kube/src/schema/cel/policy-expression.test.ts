@@ -94,11 +94,28 @@ function problemOf(text: string): string {
 }
 
 test("a regular expression costs by its compiled size, to compile and to match", () => {
-  const patterns = Array.from({ length: 20 }, (_, index) => `${index}${"[a-z]{1000}".repeat(9)}`);
+  const patterns = Array.from({ length: 100 }, (_, index) => `${index}${"[a-z]{1000}".repeat(9)}`);
   assert.equal(evaluate("object.all(p, !'b'.matches(p))", patterns.slice(0, 2)), true);
   assert.equal(evaluate("object.all(p, !'b'.matches(p))", patterns), tooCostly);
   assert.equal(evaluate("object.matches('[a-z]{1000}0')", "a".repeat(1_000)), false);
-  assert.equal(evaluate("object.matches('[a-z]{1000}0')", "a".repeat(50_000)), tooCostly);
+  assert.equal(evaluate("object.matches('[a-z]{1000}0')", "a".repeat(250_000)), tooCostly);
+});
+
+test("ordinary patterns with counted repetition or many matches fit the cost limit", () => {
+  const hosts = Array.from({ length: 2_000 }, (_, at) => `host-${at}.cloud.example.com`);
+  assert.equal(evaluate("object.all(h, h.matches('^[a-z0-9.-]{1,253}$'))", hosts), true);
+  assert.equal(evaluate("object.matches('password=.{8,256}')", "x".repeat(200_000)), false);
+  assert.equal(evaluate("object.findAll('[a-z]+').size()", "word ".repeat(3_000)), 3_000);
+  const either = String.raw`object.matches(r'^[\p{L},]{1,1000}$') || object.matches(r'^[\p{L}\p{N} ]{0,1000}$')`;
+  assert.equal(evaluate(either, "tag 1"), true);
+});
+
+test("the day of the year does not depend on the server's time zone", (t) => {
+  const { TZ } = process.env;
+  t.after(() => (TZ === undefined ? delete process.env["TZ"] : (process.env["TZ"] = TZ)));
+  process.env["TZ"] = "Europe/Berlin";
+  const days = "[timestamp(object).getDayOfYear(), timestamp(object).getDayOfYear('Asia/Tokyo')]";
+  assert.deepEqual(evaluate(days, "2024-07-01T20:00:00Z"), [182, 183]);
 });
 
 test("findAll pays for each search", () => {

@@ -12,7 +12,7 @@ import {
 } from "./syntax.ts";
 
 /** Library functions that are unbounded or differ from Kubernetes. Their replacements have the prefix `__`. */
-const replaced = new Set(["matches", "duration", "join", "lowerAscii", "upperAscii"]);
+const replaced = new Set(["matches", "duration", "join", "lowerAscii", "upperAscii", "getDayOfYear"]);
 /** The values of identifiers that contain a dot. */
 const qualifiedNames: ReadonlyMap<string, string> = new Map([
   ["authorizer.requestResource", "authorizer.__requestResource()"],

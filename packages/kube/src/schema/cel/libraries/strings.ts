@@ -46,32 +46,36 @@ function replace(...[text, from, to, max = -1n]: readonly [string, string, strin
 }
 
 function matches(text: string, source: string): boolean {
-  const { pattern, instructions } = prepared(source);
-  chargeSearch(text.length, instructions);
+  const { pattern, instructions } = prepared(source, text);
+  chargeWorstCase(text.length, instructions);
   return pattern.matches(text);
 }
 
 const matchesMax = 10_000;
 
 function findAll(text: string, source: string, max: bigint = -1n): string[] {
-  const { pattern, instructions } = prepared(source);
+  const { pattern, instructions } = prepared(source, text);
   // Each search can read the rest of the text before it settles on a short match, as `a*b|a` does.
   return pattern.findAll(text, max < 0n ? matchesMax : Math.min(Number(max), matchesMax), (position) =>
-    chargeSearch(text.length - position, instructions),
+    chargeWorstCase(text.length - position, instructions),
   );
 }
 
-const compileCostPerInstruction = 10;
+const compileCostPerInstruction = 3;
 
-/** Compiles a pattern, and charges for that once per budget. */
-function prepared(source: string): { readonly pattern: Pattern; readonly instructions: number } {
+/** Charges for a match as kube-apiserver does, and for compiling the pattern once per budget. */
+function prepared(
+  source: string,
+  text: string,
+): { readonly pattern: Pattern; readonly instructions: number } {
+  charge(Math.ceil((text.length + 1) / 10) * Math.ceil(source.length / 4));
   return prepareOnce(`pattern ${source}`, source.length, () => {
     charge(patternSize(source) * compileCostPerInstruction);
     return { pattern: compilePattern(source), instructions: patternInstructions(source) };
   });
 }
 
-/** kube-apiserver's formula, with the instructions of the pattern in place of its length. */
-function chargeSearch(characters: number, instructions: number): void {
-  charge(Math.ceil((characters + 1) / 10) * Math.ceil(instructions / 4));
+/** A search can run every instruction for every character. Ordinary patterns take far less, so the rate is low. */
+function chargeWorstCase(characters: number, instructions: number): void {
+  charge(Math.floor((characters * instructions) / 200));
 }
