@@ -167,7 +167,7 @@ class Collector {
     }
   }
 
-  /** These are removed together, because each write costs as much as the dependent is large. */
+  /** The owners that are being deleted with orphan propagation, so that one write removes all their references. */
   #orphaningOwners({ owners }: GraphNode): Set<string> {
     const uids = owners.map(({ uid }) => uid);
     return new Set(uids.filter((uid) => this.#graph.get(uid)?.deleting === "orphaning"));

@@ -56,7 +56,7 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
       await update("status", (current) => withConditions(current, conditions, context.runtime.clock.now()));
     reported = conditions;
     if (left.length > 0) {
-      // A round decodes every object, and a finalizer can stay for months.
+      // Wait for a change, because a retry decodes every object and a finalizer can stay for months.
       do await context.runtime.clock.sleep(retryMs, context.closing);
       while (deepEqual(await revisionsOf(context, name), revisions));
     } else if ((await contentOf(context, name, namespacedResources(context))).length === 0) {

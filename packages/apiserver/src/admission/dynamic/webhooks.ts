@@ -19,8 +19,9 @@ import type { Review, Reviewer } from "./review.ts";
 
 /** Leaves room for a Base64 patch that replaces an object of the maximum size. */
 const responseBytesMax = 8 * 1024 * 1024;
-/** The size of the objects in the concurrent calls for one write, and how many calls are always allowed. */
+/** The total size of the objects in the concurrent calls for one write. */
 const callsBytesMax = 8 * 1024 * 1024;
+/** This many concurrent calls are always allowed. */
 const callsMin = 4;
 
 /** Calls admission webhooks for one attempt to write. */
@@ -54,7 +55,7 @@ export class WebhookDispatcher {
   /** Calls the webhooks concurrently. If several reject the write, reports the first in the list. */
   async validate(webhooks: readonly Webhook[], object: ApiObject): Promise<void> {
     const rejections = new Map<Webhook, unknown>();
-    await forEachParallel(webhooks, this.#callsMax(webhooks, object), async (webhook) => {
+    await forEachParallel(webhooks, this.#callsMax(webhooks.length, object), async (webhook) => {
       try {
         const review = await this.#reviewFor(webhook, object);
         if (review !== undefined) await this.#call(webhook, review, noPatchOf);
@@ -66,10 +67,10 @@ export class WebhookDispatcher {
   }
 
   /** Each call holds its own copies of the object, so a large one goes to fewer webhooks at a time. */
-  #callsMax({ length }: readonly Webhook[], object: ApiObject): number {
-    if (length <= callsMin) return length;
+  #callsMax(count: number, object: ApiObject): number {
+    if (count <= callsMin) return count;
     const bytes = encodeJson([object, this.#reviewer.request.oldObject]).length;
-    return Math.min(length, Math.max(callsMin, Math.floor(callsBytesMax / bytes)));
+    return Math.min(count, Math.max(callsMin, Math.floor(callsBytesMax / bytes)));
   }
 
   async #reviewFor(webhook: Webhook, object: ApiObject): Promise<Review | undefined> {
