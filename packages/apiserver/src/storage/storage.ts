@@ -121,7 +121,8 @@ export interface Storage extends AsyncDisposable {
   /**
    * Watches the writes with a revision above `after`, without gaps or duplicates. The watch ends without an error if
    * the signal aborts, the store closes, or the consumer is so slow that its buffer overflows. After an overflow, watch
-   * again from the last revision received. If `after` is in the future, the watch waits for it.
+   * again from the last revision received. If `after` is in the future, the watch waits for it. A consumer that falls
+   * 1 MiB behind continues from the history, and gets `Compacted` if that no longer has its next event.
    *
    * The watch starts when this method is called, not on the first read. Unless `after` is in the future, the first
    * batch is available immediately and may be empty. While only other prefixes are written, an empty batch reports
