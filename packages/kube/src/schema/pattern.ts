@@ -4,6 +4,8 @@ import { SizedCache } from "./sized-cache.ts";
 
 /** A compiled RE2 regular expression. Matching takes linear time in the length of the input. */
 export interface Pattern {
+  /** The estimated size of the compiled program. A match takes at worst this many steps per character. */
+  readonly instructions: number;
   /** True if the expression matches anywhere in the text. */
   matches(text: string): boolean;
   /** Returns up to `max` matching substrings. `onSearch` is called with the start position of each search. */
@@ -47,6 +49,7 @@ export function compilePattern(pattern: string): Pattern {
   // Reports syntax errors now rather than at the first match.
   programFor("");
   return {
+    instructions,
     matches: (text) => programFor(text).test(text),
     findAll: (text, max, onSearch) => {
       const matcher = programFor(text).matcher(text);

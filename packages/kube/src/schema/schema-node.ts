@@ -1,6 +1,5 @@
 import { jsonText } from "../json.ts";
 import { compileEnum, type EnumValues } from "./enum-values.ts";
-import { patternInstructions } from "./pattern-size.ts";
 import { type Pattern, compilePattern } from "./pattern.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
@@ -23,7 +22,6 @@ export interface SchemaNode {
   readonly embedsResource: boolean;
   readonly intOrString: boolean;
   readonly pattern: Pattern | undefined;
-  readonly patternInstructions: number;
   readonly enum: EnumValues | undefined;
   readonly allOf: readonly SchemaNode[];
   readonly anyOf: readonly SchemaNode[];
@@ -64,7 +62,6 @@ export function compileNode(schema: StructuralSchema, depth: number = 0): Schema
     intOrString: schema["x-kubernetes-int-or-string"] === true,
     pattern:
       schema.pattern === undefined || schema.pattern === "" ? undefined : compilePattern(schema.pattern),
-    patternInstructions: patternInstructions(schema.pattern ?? ""),
     enum: schema.enum && compileEnum(schema.enum),
     allOf: (schema.allOf ?? []).map(compile),
     anyOf: (schema.anyOf ?? []).map(compile),

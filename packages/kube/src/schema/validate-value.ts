@@ -55,7 +55,7 @@ function validateKeywords(value: Json, node: SchemaNode, context: BudgetedContex
   const { path, budget } = context;
   const causes = validateEnum(value, node, context);
   if (typeof value === "string") {
-    budget.spend(0, value.length * (1 + node.patternInstructions / instructionsPerScan));
+    budget.spend(0, value.length * (1 + (node.pattern?.instructions ?? 0) / instructionsPerScan));
     return [...budget.spendOn(validateString(value, node, path)), ...causes];
   }
   if (typeof value === "number" || typeof (value as unknown) === "bigint") {

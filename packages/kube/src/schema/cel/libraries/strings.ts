@@ -1,4 +1,4 @@
-import { patternInstructions, patternSize } from "../../pattern-size.ts";
+import { patternSize } from "../../pattern-size.ts";
 import { type Pattern, compilePattern } from "../../pattern.ts";
 import { charge, prepareOnce } from "../cost-meter.ts";
 import type { CelLibrary } from "./library.ts";
@@ -46,36 +46,33 @@ function replace(...[text, from, to, max = -1n]: readonly [string, string, strin
 }
 
 function matches(text: string, source: string): boolean {
-  const { pattern, instructions } = prepared(source, text);
-  chargeWorstCase(text.length, instructions);
+  const pattern = prepared(source, text);
+  chargeWorstCase(text.length, pattern);
   return pattern.matches(text);
 }
 
 const matchesMax = 10_000;
 
 function findAll(text: string, source: string, max: bigint = -1n): string[] {
-  const { pattern, instructions } = prepared(source, text);
+  const pattern = prepared(source, text);
   // Each search can read the rest of the text before it settles on a short match, as `a*b|a` does.
   return pattern.findAll(text, max < 0n ? matchesMax : Math.min(Number(max), matchesMax), (position) =>
-    chargeWorstCase(text.length - position, instructions),
+    chargeWorstCase(text.length - position, pattern),
   );
 }
 
 const compileCostPerInstruction = 3;
 
 /** Charges for a match as kube-apiserver does, and for compiling the pattern once per budget. */
-function prepared(
-  source: string,
-  text: string,
-): { readonly pattern: Pattern; readonly instructions: number } {
+function prepared(source: string, text: string): Pattern {
   charge(Math.ceil((text.length + 1) / 10) * Math.ceil(source.length / 4));
   return prepareOnce(`pattern ${source}`, source.length, () => {
     charge(patternSize(source) * compileCostPerInstruction);
-    return { pattern: compilePattern(source), instructions: patternInstructions(source) };
+    return compilePattern(source);
   });
 }
 
 /** A search can run every instruction for every character. Ordinary patterns take far less, so the rate is low. */
-function chargeWorstCase(characters: number, instructions: number): void {
+function chargeWorstCase(characters: number, { instructions }: Pattern): void {
   charge(Math.floor((characters * instructions) / 200));
 }
