@@ -1,9 +1,7 @@
-import type { ApiObject, ServedResource } from "../resource/definition.ts";
-
-type Version = ServedResource["version"];
+import type { ApiObject, ResourceVersion } from "../resource/definition.ts";
 
 interface Entry {
-  readonly versions: Map<Version, ApiObject>;
+  readonly versions: Map<ResourceVersion, ApiObject>;
   bytes: number;
 }
 
@@ -19,11 +17,11 @@ export class DecodeCache {
     this.#bytesMax = bytesMax;
   }
 
-  get(value: Uint8Array, version: Version): ApiObject | undefined {
+  get(value: Uint8Array, version: ResourceVersion): ApiObject | undefined {
     return this.#entries.get(value)?.versions.get(version);
   }
 
-  add(value: Uint8Array, version: Version, object: ApiObject): void {
+  add(value: Uint8Array, version: ResourceVersion, object: ApiObject): void {
     const bytes = heapBytes(object);
     this.#makeRoom(bytes);
     const entry = this.#entries.getOrInsertComputed(value, () => ({ versions: new Map(), bytes: 0 }));

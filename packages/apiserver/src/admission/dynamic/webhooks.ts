@@ -11,7 +11,7 @@ import {
 import { forEachParallel, messageOf } from "@meridian/runtime";
 import { bodyBytesMax } from "../../http/body.ts";
 import { decodeJson, encodeJson } from "../../json/json-text.ts";
-import { type ApiObject, groupResourceOf } from "../../resource/definition.ts";
+import { type ApiObject, groupResourceOf, type ServedResource } from "../../resource/definition.ts";
 import { responseOf, reviewVersionOf, type WebhookClient } from "../webhook-client.ts";
 import type { Webhook } from "./configuration.ts";
 import { Evaluation } from "./evaluation.ts";
@@ -36,7 +36,8 @@ export class WebhookDispatcher {
 
   /** Returns the patched object, or `undefined` if the webhook does not match. */
   async mutate(webhook: Webhook, object: ApiObject): Promise<ApiObject | undefined> {
-    const review = await this.#reviewFor(webhook, object);
+    const resource = this.#match(webhook, object);
+    const review = resource && (await this.#reviewFor(webhook, resource, object));
     if (review === undefined) return undefined;
     const patch = await this.#call(webhook, review, patchOf);
     if (patch === undefined || patch.length === 0) return object;
@@ -55,14 +56,22 @@ export class WebhookDispatcher {
   /** Calls the webhooks concurrently. If several reject the write, reports the first in the list. */
   async validate(webhooks: readonly Webhook[], object: ApiObject): Promise<void> {
     const rejections = new Map<Webhook, unknown>();
-    await forEachParallel(webhooks, this.#callsMax(webhooks.length, object), async (webhook) => {
-      try {
-        const review = await this.#reviewFor(webhook, object);
-        if (review !== undefined) await this.#call(webhook, review, noPatchOf);
-      } catch (error) {
-        rejections.set(webhook, error);
-      }
+    const matching = webhooks.flatMap((webhook) => {
+      const resource = this.#match(webhook, object);
+      return resource === undefined ? [] : { webhook, resource };
     });
+    await forEachParallel(
+      matching,
+      this.#callsMax(matching.length, object),
+      async ({ webhook, resource }) => {
+        try {
+          const review = await this.#reviewFor(webhook, resource, object);
+          if (review !== undefined) await this.#call(webhook, review, noPatchOf);
+        } catch (error) {
+          rejections.set(webhook, error);
+        }
+      },
+    );
     for (const webhook of webhooks) if (rejections.has(webhook)) throw rejections.get(webhook);
   }
 
@@ -73,10 +82,17 @@ export class WebhookDispatcher {
     return Math.min(count, Math.max(callsMin, Math.floor(callsBytesMax / bytes)));
   }
 
-  async #reviewFor(webhook: Webhook, object: ApiObject): Promise<Review | undefined> {
+  #match(webhook: Webhook, object: ApiObject): ServedResource | undefined {
+    return this.#reviewer.match({ ...webhook, resourceRules: webhook.rules ?? [] }, object);
+  }
+
+  /** Returns `undefined` if the webhook's match conditions exclude the write. */
+  async #reviewFor(
+    webhook: Webhook,
+    resource: ServedResource,
+    object: ApiObject,
+  ): Promise<Review | undefined> {
     const reviewer = this.#reviewer;
-    const resource = reviewer.match({ ...webhook, resourceRules: webhook.rules ?? [] }, object);
-    if (resource === undefined) return undefined;
     const review = await reviewer.review(resource, object);
     if (webhook.matchConditions === undefined) return review;
     const evaluation = await Evaluation.start(reviewer, review);
